@@ -1,4 +1,4 @@
-"""Sleep sets and regrouping save time and memory, and change no result."""
+"""Sleep sets, regrouping, the bitmap index and the caches save time and memory, and change no result."""
 
 from __future__ import annotations
 
@@ -7,7 +7,22 @@ from pathlib import Path
 import pytest
 
 from differential.agreement import without_measurements
-from dscheck import Model, Node, Verdict, action, always, bound, explore, param, require, var
+from dscheck import (
+    Model,
+    Node,
+    Verdict,
+    action,
+    always,
+    before,
+    bound,
+    every_step,
+    explore,
+    param,
+    refines,
+    require,
+    sometimes,
+    var,
+)
 from dscheck.models.services.dns_failover import RestartsTtl
 
 VALUES = 5
@@ -93,3 +108,71 @@ def test_a_regrouped_search_resumes_and_gives_a_shortest_trace(tmp_path: Path) -
         result = explore(Dials(limit=VALUES - 1), symmetry="off", checkpoint=tmp_path, checkpoint_interval=0)
         assert without_measurements(result) == without_measurements(expected)
         journal.write_bytes(journal.read_bytes()[: int(journal.stat().st_size * fraction)])
+
+
+SWITCHES = 14
+LATE = 8
+
+
+class Ratchet(Model):
+    position: int = var(0)
+
+    @action
+    def advance(self) -> None:
+        self.position = 1
+
+
+class Switch(Node):
+    is_on: bool = var(False)
+
+
+class Switches(Ratchet):
+    """Levels of thousands of states. The ratchet slips late, from a position whose other steps are valid."""
+
+    def setup(self) -> None:
+        self.switches = self.make(Switch, SWITCHES, "s")
+
+    def is_late(self) -> bool:
+        return all(s.is_on for s in self.switches[-LATE:])
+
+    @action
+    def switch_on(self, s: Switch) -> None:
+        s.is_on = True
+
+    @action
+    def slip(self) -> None:
+        require(self.is_late())
+        self.position = 0
+
+    @always
+    def is_early(self) -> bool:
+        return not (self.position and self.is_late())
+
+    @sometimes
+    def gets_late(self) -> bool:
+        return self.is_late()
+
+    @every_step
+    def never_slips(self) -> bool:
+        return before(lambda: self.position) <= self.position
+
+    @refines(lambda self: Ratchet())
+    def ratchet(self, spec: Ratchet) -> None:
+        spec.position = self.position
+
+
+@pytest.mark.parametrize(
+    ("name", "steps"), [("is_early", LATE + 1), ("never_slips", LATE + 2), ("ratchet", LATE + 2)]
+)
+def test_one_violation_in_a_large_level_is_found(name: str, steps: int) -> None:
+    one, two = (explore(Switches(), properties=[name], symmetry="off", workers=count) for count in (1, 2))
+    assert one.trace is not None
+    assert len(one.trace.steps) == steps
+    assert without_measurements(one) == without_measurements(two)
+
+
+def test_goals_and_counts_in_large_levels_are_exact() -> None:
+    result = explore(Switches(), properties=["gets_late"], symmetry="off")
+    states = 2 ** (SWITCHES + 1)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, states)
+    assert result.actions == {"advance": states, "switch_on": SWITCHES * states, "slip": states // 2**LATE}

@@ -321,7 +321,8 @@ impl Layout {
         }
     }
 
-    fn group_size(&self, group: u32, words: &[u64]) -> u32 {
+    #[inline]
+    pub fn group_size(&self, group: u32, words: &[u64]) -> u32 {
         let group = &self.groups[group as usize];
         let narrow: u32 =
             group.bits.iter().map(|&(word, mask)| (words[word as usize] & mask).count_ones()).sum();

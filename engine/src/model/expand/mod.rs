@@ -4,6 +4,7 @@
 //! siblings, so few slots differ. Only the trees that observe a changed slot are walked again; all other
 //! results carry over.
 
+mod bitmap_index;
 mod direct;
 mod properties;
 mod recent_roots;
@@ -11,19 +12,23 @@ mod step;
 mod step_cache;
 mod tree_set;
 mod triggers;
+mod valid_steps;
 
+pub use bitmap_index::{BitmapIndex, EnabledSteps, IndexCache};
 pub use direct::DirectRequest;
 pub use properties::PropertyBits;
 pub use recent_roots::RecentRoots;
 pub use step::{Branch, MissingUpdate, Step, StepCounts, Successor, Target, edit_few_words};
 pub use tree_set::{TreeSet, members};
 pub use triggers::Triggers;
+pub use valid_steps::StepEffects;
 
 use std::cell::OnceCell;
 
 use properties::PropertyCache;
 use step_cache::StepCache;
 use tree_set::{ReadSets, SparseSet};
+use valid_steps::EffectSet;
 
 use crate::model::layout::{Layout, NO_SLOT};
 use crate::model::patches::{AffectedTrees, Patches};
@@ -49,6 +54,8 @@ pub struct Snapshot<'a> {
     pub orbit_sizes: &'a [u32],
     pub merged: &'a MergedStates,
     pub property_bits: &'a PropertyBits,
+    pub step_effects: &'a StepEffects,
+    pub bitmap_index: Option<&'a BitmapIndex>,
     /// Whether the words of each successor are needed, and not only its root.
     pub needs_words: bool,
     /// Goals that have been reached and are no longer evaluated.
@@ -109,6 +116,8 @@ impl Phase {
 pub struct Expander {
     words: Vec<u64>,
     ids: Vec<u32>,
+    /// The state that the results of the trees are about. See `load`.
+    evaluated_words: Vec<u64>,
     /// The result of each tree; that of a disabled step may be outdated.
     result: Vec<TreeResult>,
     /// The footprint of each step; unknown if it has branches or a direct result.
@@ -120,7 +129,11 @@ pub struct Expander {
     stale: BitSet,
     /// The trees of each `Phase`.
     phases: [SparseSet; 3],
-    property_cache: PropertyCache,
+    /// Partial states in which all invariants hold.
+    property_cache: PropertyCache<()>,
+    /// Partial states in which no property takes an exceptional path of the bitmap index.
+    unexceptional: PropertyCache<()>,
+    valid_steps: PropertyCache<EffectSet>,
     pub enabled: BitSet,
     /// Violated properties, and methods that raised.
     pub violated: TreeSet,
@@ -151,6 +164,7 @@ impl Expander {
         let is_new = self.words.is_empty();
         if is_new {
             self.words = vec![0; snapshot.layout.words];
+            self.evaluated_words = self.words.clone();
             self.ids = vec![0; snapshot.store.node_count()];
         }
         let old_count = self.result.len();
@@ -159,6 +173,10 @@ impl Expander {
         self.read_sets.resize(trees.len());
         self.branches.resize_with(trees.len(), Vec::new);
         self.property_cache.set_bits(snapshot.property_bits);
+        self.valid_steps.set_bits(&snapshot.step_effects.bits);
+        if let Some(index) = snapshot.bitmap_index {
+            self.unexceptional.set_bits(&index.property_bits);
+        }
         self.step_ids.resize(trees.len(), UNKNOWN_STEP);
         self.stale.resize(trees.len());
         self.enabled.resize(trees.len());
@@ -196,15 +214,27 @@ impl Expander {
     /// Makes a stored state the current one.
     #[inline]
     pub fn move_to(&mut self, snapshot: &Snapshot, index: u32) {
+        self.load(snapshot, index);
+        self.mark_stale_trees(snapshot);
+    }
+
+    /// Like `move_to`, but only for computing successors. Trees cannot be evaluated before `mark_stale_trees`.
+    #[inline(always)]
+    pub fn load(&mut self, snapshot: &Snapshot, index: u32) {
+        self.symmetry_scratch.reset_parent();
+        snapshot.store.prefetch_halves(index.saturating_add(PREFETCH_STATES));
+        snapshot.store.decompress(snapshot.store.root(index), &mut self.words, &mut self.ids);
+    }
+
+    /// Marks the trees whose result may differ between the last evaluated state and the current one.
+    pub fn mark_stale_trees(&mut self, snapshot: &Snapshot) {
         if !self.violated.is_empty() {
             self.recheck_violated(snapshot);
         }
-        self.symmetry_scratch.reset_parent();
         self.direct_results.take();
-        snapshot.store.prefetch_halves(index.saturating_add(PREFETCH_STATES));
-        let Expander { words, ids, stale, enabled, read_sets, .. } = self;
-        snapshot.store.visit_changes(snapshot.store.root(index), ids, &mut |position, word| {
-            let mut changed = std::mem::replace(&mut words[position], word) ^ word;
+        let Expander { words, evaluated_words, stale, enabled, read_sets, .. } = self;
+        for (position, &word) in words.iter().enumerate() {
+            let mut changed = std::mem::replace(&mut evaluated_words[position], word) ^ word;
             let owners = &snapshot.layout.owners[position];
             while changed != 0 {
                 let slot = owners[changed.trailing_zeros() as usize];
@@ -220,7 +250,7 @@ impl Expander {
                     enabled.words[trigger.word as usize] &= !trigger.disabled;
                 }
             }
-        });
+        }
     }
 
     /// Marks violated trees stale, for searches that continue after a violation: `Triggers` assumes that all
@@ -252,7 +282,7 @@ impl Expander {
         }
         // Stale properties stay unevaluated as long as the cache shows that all properties hold.
         if self.has_stale(Phase::Properties)
-            && !(self.violated.is_empty() && self.property_cache.contains(&self.words))
+            && !(self.violated.is_empty() && self.property_cache.get(&self.words).is_some())
         {
             self.refresh_all(snapshot, Phase::Properties, misses);
             if !self.has_stale(Phase::Properties) && self.violated.is_empty() {

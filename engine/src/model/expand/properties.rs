@@ -1,12 +1,13 @@
-//! A lossy cache of the partial states in which all invariants hold.
+//! A lossy cache of the partial states in which properties hold.
 //!
-//! Invariants mostly read a few variables of the processes, and not the messages in flight. Their results
+//! Properties mostly read a few variables of the processes, and not the messages in flight. Their results
 //! depend on those slots alone, which have far fewer distinct values than there are states.
 
 use crate::model::layout::Layout;
 use crate::model::rules::{RuleSet, TreeKind};
+use crate::util::bit_set::BitSet;
 
-/// The size of the cache in words, and the most words that a partial state may have.
+/// The full size of the cache in words, and the most words that a partial state may have.
 const CACHE_WORDS: usize = 1 << 15;
 const MAX_KEY_WORDS: usize = 16;
 
@@ -14,41 +15,67 @@ const MAX_KEY_WORDS: usize = 16;
 const TRIAL_LOOKUPS: u32 = 1 << 14;
 const PAUSE_LOOKUPS: u32 = 1 << 18;
 
-/// The bits that invariants observe.
+/// The bits that some trees observe.
 #[derive(Default, Clone, PartialEq)]
 pub struct PropertyBits {
     /// Each word that has any, with their mask. Empty if the cache is not used.
     masks: Vec<(usize, u64)>,
-    invariants: usize,
+    /// The slots that own those bits, in order.
+    slots: Vec<u32>,
+    trees: Vec<u32>,
 }
 
 impl PropertyBits {
-    pub fn new(rules: &RuleSet, layout: &Layout) -> PropertyBits {
-        let is_property = |&tree: &u32| rules.forest.trees[tree as usize].kind == TreeKind::Always;
-        let mut words = vec![0; layout.words];
-        for (slot, field) in rules.slots.iter().zip(&layout.fields) {
-            if slot.observers.iter().any(is_property) {
+    pub fn new(rules: &RuleSet, layout: &Layout, kinds: &[TreeKind]) -> PropertyBits {
+        let is_selected = |&tree: &u32| kinds.contains(&rules.forest.trees[tree as usize].kind);
+        PropertyBits::of_trees(
+            rules,
+            layout,
+            (0..rules.forest.trees.len() as u32).filter(is_selected).collect(),
+        )
+    }
+
+    pub fn of_trees(rules: &RuleSet, layout: &Layout, trees: Vec<u32>) -> PropertyBits {
+        let mut selected = BitSet::with_capacity(rules.forest.trees.len());
+        trees.iter().for_each(|&tree| selected.insert(tree));
+        let is_property = |&tree: &u32| selected.contains(tree);
+        let (mut words, mut slots) = (vec![0; layout.words], Vec::new());
+        for (slot, field) in (0..).zip(&layout.fields) {
+            if field.mask != 0 && rules.slots[slot as usize].observers.iter().any(is_property) {
+                slots.push(slot);
                 words[field.word as usize] |= field.mask << field.shift;
             }
         }
         let masks: Vec<_> = words.into_iter().enumerate().filter(|&(_, mask)| mask != 0).collect();
-        let invariants = (0..rules.forest.trees.len() as u32).filter(is_property).count();
-        if masks.len() > MAX_KEY_WORDS { PropertyBits::default() } else { PropertyBits { masks, invariants } }
+        if masks.len() > MAX_KEY_WORDS {
+            PropertyBits::default()
+        } else {
+            PropertyBits { masks, slots, trees }
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.masks.is_empty()
+    }
+
+    pub fn contains(&self, slot: u32) -> bool {
+        self.slots.binary_search(&slot).is_ok()
     }
 }
 
 /// Direct-mapped: a new entry overwrites an old one. Keys are compared in full.
 #[derive(Default)]
-pub struct PropertyCache {
+pub struct PropertyCache<Value> {
     bits: PropertyBits,
-    /// Allocated at the first insertion.
+    /// The cache starts small, and is cleared when it grows.
     keys: Vec<u64>,
-    is_filled: Vec<bool>,
+    values: Vec<Option<Value>>,
+    insertions: usize,
     lookups: u32,
     hits: u32,
 }
 
-impl PropertyCache {
+impl<Value: Copy + Default> PropertyCache<Value> {
     /// Selects the bits, and clears the cache if they have changed.
     pub fn set_bits(&mut self, bits: &PropertyBits) {
         if self.bits != *bits {
@@ -61,44 +88,55 @@ impl PropertyCache {
         let mix = |hash: u64, &(word, mask): &(usize, u64)| {
             (hash.rotate_left(32) ^ words[word] & mask).wrapping_mul(0x9E37_79B9_7F4A_7C15)
         };
-        ((u128::from(self.bits.masks.iter().fold(0, mix)) * self.is_filled.len() as u128) >> 64) as usize
+        ((u128::from(self.bits.masks.iter().fold(0, mix)) * self.values.len() as u128) >> 64) as usize
     }
 
     #[inline]
-    pub fn contains(&mut self, words: &[u64]) -> bool {
+    fn has_key(&self, entry: usize, words: &[u64]) -> bool {
+        let masks = &self.bits.masks;
+        let is_equal = |(&(word, mask), &key): (&(usize, u64), &u64)| words[word] & mask == key;
+        masks.iter().zip(&self.keys[entry * masks.len()..]).all(is_equal)
+    }
+
+    #[inline]
+    pub fn get(&mut self, words: &[u64]) -> Option<&Value> {
         self.lookups += 1;
         if self.is_paused() {
             if 2 * self.hits > TRIAL_LOOKUPS || self.lookups > PAUSE_LOOKUPS {
                 (self.lookups, self.hits) = (0, 0);
             }
-            return false;
+            return None;
         }
-        let (entry, masks) = (self.entry_of(words), &self.bits.masks);
-        let is_equal = |(&(word, mask), &key): (&(usize, u64), &u64)| words[word] & mask == key;
-        let is_hit = self.is_filled.get(entry) == Some(&true)
-            && masks.iter().zip(&self.keys[entry * masks.len()..]).all(is_equal);
-        self.hits += u32::from(is_hit);
-        is_hit
+        let entry = self.entry_of(words);
+        let value = self.values.get(entry)?.as_ref().filter(|_| self.has_key(entry, words))?;
+        self.hits += 1;
+        Some(value)
     }
 
     fn is_paused(&self) -> bool {
         self.lookups > TRIAL_LOOKUPS
     }
 
+    /// Returns the value of a partial state, which is the default if it is new; `None` if the cache is off.
     #[inline]
-    pub fn insert(&mut self, words: &[u64]) {
+    pub fn insert(&mut self, words: &[u64]) -> Option<&mut Value> {
         let key_words = self.bits.masks.len();
         if key_words == 0 || self.is_paused() {
-            return;
+            return None;
         }
-        if self.keys.is_empty() {
-            (self.keys, self.is_filled) = (vec![0; CACHE_WORDS], vec![false; CACHE_WORDS / key_words]);
+        self.insertions += 1;
+        if 4 * self.insertions > self.values.len() && self.keys.len() < CACHE_WORDS {
+            let size = (8 * self.keys.len()).clamp(MAX_KEY_WORDS, CACHE_WORDS);
+            (self.keys, self.values) = (vec![0; size], vec![None; size / key_words]);
         }
         let entry = self.entry_of(words);
-        self.is_filled[entry] = true;
-        for (&(word, mask), key) in self.bits.masks.iter().zip(&mut self.keys[entry * key_words..]) {
-            *key = words[word] & mask;
+        if !self.has_key(entry, words) {
+            self.values[entry] = None;
+            for (&(word, mask), key) in self.bits.masks.iter().zip(&mut self.keys[entry * key_words..]) {
+                *key = words[word] & mask;
+            }
         }
+        Some(self.values[entry].get_or_insert_default())
     }
 }
 
@@ -108,12 +146,12 @@ mod tests {
 
     #[test]
     fn only_the_observed_bits_matter_until_they_change() {
-        let mut cache = PropertyCache::default();
-        cache.set_bits(&PropertyBits { masks: vec![(0, 0b01), (2, 0b10)], invariants: 1 });
+        let mut cache = PropertyCache::<()>::default();
+        cache.set_bits(&PropertyBits { masks: vec![(0, 0b01), (2, 0b10)], ..PropertyBits::default() });
         cache.insert(&[0b11, 7, 0b10]);
-        assert!(cache.contains(&[0b01, 0, 0b11]));
-        assert!(!cache.contains(&[0b11, 7, 0b00]) && !cache.contains(&[0; 3]));
-        cache.set_bits(&PropertyBits { masks: vec![(0, 0b11), (2, 0b10)], invariants: 1 });
-        assert!(!cache.contains(&[0b01, 0, 0b11]));
+        assert!(cache.get(&[0b01, 0, 0b11]).is_some());
+        assert!(cache.get(&[0b11, 7, 0b00]).is_none() && cache.get(&[0; 3]).is_none());
+        cache.set_bits(&PropertyBits { masks: vec![(0, 0b11), (2, 0b10)], ..PropertyBits::default() });
+        assert!(cache.get(&[0b01, 0, 0b11]).is_none());
     }
 }

@@ -4,8 +4,9 @@ use super::step_cache::Half;
 use super::tree_set::members;
 use super::{Expander, Snapshot, TreeResult};
 use crate::model::layout::{LEAF_WORDS, half_of};
-use crate::model::rules::{Leaf, SleepSet, StepId};
+use crate::model::rules::{Leaf, SleepSet, StepId, UNKNOWN_STEP};
 use crate::model::store::{NEW_NODE, pair};
+use crate::model::symmetry::Symmetry;
 
 /// One path through the choices of a tree.
 pub struct Branch {
@@ -145,7 +146,8 @@ impl Expander {
             return Ok(if self.successor.words == self.words { Target::Same } else { Target::New });
         }
         let [before] = *self.words else { return self.apply_to_tree(snapshot, outcome) };
-        let [after] = edit_few_words(snapshot, outcome, [before])?;
+        let mut after = before;
+        edit_few_words(snapshot, outcome, std::array::from_mut(&mut after))?;
         Ok(if after == before { Target::Same } else { Target::Root(after) })
     }
 
@@ -211,6 +213,18 @@ impl Expander {
         (self.find_target(snapshot, [None; 2]), orbit_size)
     }
 
+    /// Like `canonicalize`, for a successor in `words`. Returns the orbit size.
+    #[inline]
+    pub fn canonicalize_words(&mut self, snapshot: &Snapshot, symmetry: &Symmetry, words: &mut [u64]) -> u32 {
+        symmetry.canonicalize(snapshot.layout, &self.words, words, &mut self.symmetry_scratch)
+    }
+
+    /// Returns the step that led to the last successor, for its sleep set: unknown if it was permuted since.
+    #[inline]
+    pub fn last_step(&self, step: StepId) -> StepId {
+        if self.symmetry_scratch.is_identity() { step } else { UNKNOWN_STEP }
+    }
+
     /// Reports the missing blind-update entries of all enabled steps.
     pub fn find_missing_updates(&mut self, snapshot: &Snapshot, mut report: impl FnMut(MissingUpdate)) {
         let mut words = std::mem::take(&mut self.successor.words);
@@ -273,11 +287,10 @@ fn edit_words(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<()
 pub fn edit_few_words<const WORDS: usize>(
     snapshot: &Snapshot,
     outcome: u32,
-    words: [u64; WORDS],
-) -> Result<[u64; WORDS], MissingUpdate> {
-    let mut words = snapshot.patches.edit_dense(outcome, words);
-    apply_updates(snapshot, outcome, &mut words)?;
-    Ok(words)
+    words: &mut [u64; WORDS],
+) -> Result<(), MissingUpdate> {
+    *words = snapshot.patches.edit_dense(outcome, *words);
+    apply_updates(snapshot, outcome, words)
 }
 
 #[inline(always)]

@@ -6,7 +6,7 @@ use crate::util::bit_set::BitSet;
 use crate::util::records::Record;
 
 /// A bit set that counts its members, so that `is_empty` takes constant time.
-#[derive(Default, Clone, Serialize, Deserialize)]
+#[derive(Default, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TreeSet {
     bits: BitSet,
     len: usize,

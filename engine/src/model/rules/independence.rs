@@ -6,6 +6,9 @@
 //! `s`, and taking `b` from it gave the state that `a` gives from `s`. So `a` is *asleep* in `s`: it is
 //! counted and checked, but its successor need not be computed. No state is lost, and none changes its
 //! number.
+//!
+//! With symmetry reduction, the same holds for orbits, provided that `b` gave `s` itself and not another state
+//! of its orbit. Otherwise `s` has no last step.
 
 use super::forest::NodeId;
 use crate::util::bit_set::FixedBitSet;
@@ -73,6 +76,11 @@ impl Independence {
             self.group_readers.resize_with(self.group_readers.len().max(group as usize + 1), Vec::new);
             self.group_readers[group as usize].push(step);
         }
+    }
+
+    /// Returns the number of step ids, including `UNKNOWN_STEP`.
+    pub fn step_count(&self) -> usize {
+        self.trees.len()
     }
 
     pub fn extend_group(&mut self, group: u32, slot: u32) {

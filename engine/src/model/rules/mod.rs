@@ -16,7 +16,7 @@ mod observation;
 
 pub use direct::{DirectResult, DirectTable, StateKey, StateResults};
 pub use forest::{
-    CONTINUATION_BASE, Contradiction, Forest, Gap, Leaf, Node, NodeId, Tree, TreeKind, WalkEnd,
+    CONTINUATION_BASE, Children, Contradiction, Forest, Gap, Leaf, Node, NodeId, Tree, TreeKind, WalkEnd,
 };
 pub use independence::{Independence, SleepSet, StepId, UNKNOWN_STEP};
 pub use observation::{Group, Observation, Operator, View};

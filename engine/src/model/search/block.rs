@@ -8,7 +8,7 @@ use super::lookups::{LookupBatch, Successors};
 use super::report::{Finding, Tally};
 use super::task::{Context, Queries, Task};
 use super::violations;
-use crate::model::expand::{Expander, Step, StepCounts};
+use crate::model::expand::{BitmapIndex, EnabledSteps, Expander, Step, StepCounts};
 use crate::model::rules::{SleepSet, StepId, UNKNOWN_STEP};
 use crate::util::bit_set::FixedBitSet;
 
@@ -60,7 +60,8 @@ pub struct Block {
     pub deferred: Option<Vec<u32>>,
     /// The steps that are not in `tally` yet.
     step_counts: StepCounts,
-    /// A buffer for the steps of the current state.
+    /// Buffers for the steps of the current state, and for those of them that are not asleep.
+    all_steps: Vec<Step>,
     steps: Vec<Step>,
 }
 
@@ -80,6 +81,7 @@ impl Block {
             goals: Vec::new(),
             queries: Queries::default(),
             deferred: None,
+            all_steps: Vec::new(),
             steps: Vec::new(),
         }
     }
@@ -216,7 +218,7 @@ impl Block {
         batch: &mut LookupBatch,
         index: u32,
     ) -> bool {
-        if self.is_initial || self.mode != BlockMode::Expand || context.snapshot.needs_words {
+        if self.is_initial || self.mode != BlockMode::Expand || context.checks_steps() {
             return false;
         }
         if !self.evaluate_steps(context, expander) {
@@ -278,11 +280,10 @@ impl Block {
         index: u32,
     ) -> bool {
         let (snapshot, weight) = (context.snapshot, context.snapshot.orbit_size(index));
-        let last_step = self.last_steps.get((index - self.range.start) as usize).copied();
-        let sleep_set = snapshot.rules.independence.sleep_set(last_step.unwrap_or(UNKNOWN_STEP));
+        let sleep_set = snapshot.rules.independence.sleep_set(self.last_step(index));
         expander.select_steps(&sleep_set, weight, &mut self.step_counts, &mut self.steps);
         let mut is_complete = true;
-        if context.refinement.is_some() || !snapshot.affected.step_properties.is_empty() {
+        if context.checks_steps() {
             is_complete = self.check_steps(context, expander, batch, index, &sleep_set);
         } else if batch.take_steps(snapshot, expander, index, &self.steps).is_err() {
             expander.find_missing_updates(snapshot, |missing| self.queries.add_update(missing));
@@ -292,6 +293,11 @@ impl Block {
             self.uncount_steps(expander, &sleep_set, weight);
         }
         is_complete
+    }
+
+    #[inline]
+    fn last_step(&self, index: u32) -> StepId {
+        self.last_steps.get((index - self.range.start) as usize).copied().unwrap_or(UNKNOWN_STEP)
     }
 
     #[cold]
@@ -310,11 +316,16 @@ impl Block {
         index: u32,
         sleep_set: &SleepSet,
     ) -> bool {
+        self.all_steps.clear();
+        expander.for_each_step(|step| self.all_steps.push(step));
+        if expander.are_known_valid(context.snapshot, self.all_steps.iter().copied())
+            && batch.take_steps(context.snapshot, expander, index, &self.steps).is_ok()
+        {
+            return true;
+        }
         let from = context.refinement.map(|refinement| refinement.abstract_state(context.snapshot, expander));
         let mut is_complete = true;
-        self.steps.clear();
-        expander.for_each_step(|step| self.steps.push(step));
-        for &step in &self.steps {
+        for &step in &self.all_steps {
             let target = match expander.apply_outcome(context.snapshot, step.outcome) {
                 Ok(target) => target,
                 Err(missing) => {
@@ -334,11 +345,52 @@ impl Block {
             if let (Some(Err(violation)), true) = (verdict, is_complete) {
                 let picks = picks_of(expander, step.tree, step.branch as usize);
                 self.finding = Some(violation.into_finding(context, expander, index, step.tree, picks));
-                break;
+                return true;
             }
             if is_complete && !sleep_set.contains(step.tree, step.id) {
                 batch.add(context.snapshot, expander, index, step, target);
             }
+        }
+        if is_complete {
+            expander.record_valid(context.snapshot, &self.all_steps);
+        }
+        is_complete
+    }
+
+    fn is_indexable(&self) -> bool {
+        !self.is_initial && self.mode != BlockMode::Inspect
+    }
+
+    /// Processes the current state without walking trees. Returns false if it needs a query, or has something
+    /// to report. Its first successors may then stay in the batch, as in `expand`.
+    #[inline]
+    fn try_with_index(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        batch: &mut LookupBatch,
+        enabled: &mut EnabledSteps,
+        index: u32,
+    ) -> bool {
+        let (snapshot, weight) = (context.snapshot, context.snapshot.orbit_size(index));
+        if snapshot.merged.contains(index)
+            || expander.has_exceptional_property(snapshot.layout, enabled.index)
+        {
+            return false;
+        }
+        if self.mode == BlockMode::Check {
+            self.tally.at_depth_limit += weight;
+            return true;
+        }
+        if !enabled.find(snapshot.layout, expander.words())
+            || (context.checks_steps() && !expander.are_known_valid(snapshot, enabled.iter()))
+        {
+            return false;
+        }
+        enabled.select_awake(snapshot.rules, self.last_step(index), &mut self.steps);
+        let is_complete = batch.take_steps(snapshot, expander, index, &self.steps).is_ok();
+        if is_complete {
+            enabled.count(weight, &mut self.step_counts);
         }
         is_complete
     }
@@ -347,16 +399,30 @@ impl Block {
     fn process_states(&mut self, context: &Context, expander: &mut Expander, batch: &mut LookupBatch) {
         // After the first state with a query, the remaining states are scanned for more queries.
         let mut is_blocked = false;
+        let bitmap_index = context.snapshot.bitmap_index.filter(|_| self.is_indexable());
+        let mut enabled = bitmap_index.map(BitmapIndex::new_step_set);
         for index in self.next..self.range.end {
             if context.should_stop(index) {
-                return;
+                break;
             }
             let position = (index - self.range.start) as usize;
             if self.finished_ahead.contains(position as u32) {
                 self.next += u32::from(!is_blocked);
                 continue;
             }
-            expander.move_to(context.snapshot, index);
+            expander.load(context.snapshot, index);
+            // Threads differ in the steps that they know to be valid, which must not change the queries.
+            if let Some(enabled) = enabled.as_mut().filter(|_| !(is_blocked && context.checks_steps())) {
+                if self.try_with_index(context, expander, batch, enabled, index) {
+                    if is_blocked {
+                        self.finished_ahead.insert(position as u32);
+                    } else {
+                        self.next = index + 1;
+                    }
+                    continue;
+                }
+            }
+            expander.mark_stale_trees(context.snapshot);
             let mut is_done = self.evaluate_properties(context, expander);
             if is_done && !is_blocked {
                 self.check_state(context, expander, index);
@@ -396,6 +462,9 @@ impl Block {
                 }
             }
         }
+        if let Some(enabled) = &mut enabled {
+            enabled.flush_counts(&mut self.step_counts);
+        }
     }
 }
 
@@ -431,6 +500,13 @@ impl Task for Block {
 
     fn is_pending(&self) -> bool {
         self.finding.is_none() && self.next < self.range.end
+    }
+
+    fn indexable_states(&self) -> usize {
+        if !self.is_pending() || !self.is_indexable() {
+            return 0;
+        }
+        (self.range.end - self.next).min(self.range.len() as u32 - self.finished_ahead.count()) as usize
     }
 
     fn has_finding(&self) -> bool {

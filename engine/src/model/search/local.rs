@@ -222,16 +222,14 @@ impl LocalBackend {
         }
     }
 
-    /// Records the last steps of the new states, if sleep sets apply to them. They do not with symmetry
-    /// reduction, which permutes the steps, with a view, which leaves states unexpanded, or on disk, where
-    /// states are renumbered.
+    /// Records the last steps of the new states, if sleep sets apply to them. They do not with a view, which
+    /// leaves states unexpanded, or on disk, where states are renumbered.
     fn record_last_steps(&mut self, session: &Session, levels: &Levels) {
         let store = &session.space.store;
         self.last_steps.discard_before(levels.checked as usize);
         if store.roots().archived() > 0 {
             self.last_steps = LastSteps::default();
         } else if session.options.max_depth.is_none_or(|max_depth| (levels.ends.len() as u64) < max_depth)
-            && session.space.read_rules().symmetry.is_none()
             && !session.host.has_view()
         {
             self.last_steps.extend(store.len(), &self.new_states.last_steps);

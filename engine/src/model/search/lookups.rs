@@ -68,51 +68,53 @@ impl LookupBatch {
         parent: u32,
         steps: &[Step],
     ) -> Result<(), MissingUpdate> {
-        for &step in steps {
-            self.take_step(snapshot, expander, parent, step)?;
+        match *expander.words() {
+            [word] => self.take_steps_on_words(snapshot, expander, parent, steps, [word]),
+            [a, b, c, d] => self.take_steps_on_words(snapshot, expander, parent, steps, [a, b, c, d]),
+            _ => {
+                for &step in steps {
+                    let target = expander.apply_outcome(snapshot, step.outcome)?;
+                    self.add(snapshot, expander, parent, step, target);
+                }
+                Ok(())
+            }
         }
-        Ok(())
     }
 
-    #[inline(always)]
-    fn take_step(
+    /// Like `take_steps`, for a flat state or one of two leaves.
+    #[inline(never)]
+    fn take_steps_on_words<const WORDS: usize>(
         &mut self,
         snapshot: &Snapshot,
         expander: &mut Expander,
         parent: u32,
-        step: Step,
+        steps: &[Step],
+        before: [u64; WORDS],
     ) -> Result<(), MissingUpdate> {
-        let root = match *expander.words() {
-            [before] if !snapshot.needs_words => {
-                let [after] = edit_few_words(snapshot, step.outcome, [before])?;
-                if after == before {
-                    return Ok(());
-                }
-                after
+        let root = if WORDS == 1 { before[0] } else { expander.tree_root() };
+        for step in steps {
+            let mut after = before;
+            edit_few_words(snapshot, step.outcome, &mut after)?;
+            let mut candidate =
+                Candidate { root, parent, orbit_size: 1, step: step.id, has_new_nodes: false };
+            if let Some(symmetry) = &snapshot.rules.symmetry {
+                candidate.orbit_size = expander.canonicalize_words(snapshot, symmetry, &mut after);
+                candidate.step = expander.last_step(step.id);
             }
-            [a, b, c, d] if !snapshot.needs_words => {
-                let after = edit_few_words(snapshot, step.outcome, [a, b, c, d])?;
-                let changes = [(a ^ after[0]) | (b ^ after[1]), (c ^ after[2]) | (d ^ after[3])];
-                if changes[0] | changes[1] == 0 {
-                    return Ok(());
-                }
-                self.leaves[self.len] = [[after[0], after[1]], [after[2], after[3]]];
-                for (positions, changes) in self.changed_leaves.iter_mut().zip(changes) {
-                    *positions |= u64::from(changes != 0) << self.len;
-                }
-                expander.tree_root()
+            let position = self.len % LOOKUP_BATCH;
+            let mut is_changed = false;
+            if WORDS == 1 {
+                (candidate.root, is_changed) = (after[0], after[0] != root);
             }
-            _ => {
-                let target = expander.apply_outcome(snapshot, step.outcome)?;
-                self.add(snapshot, expander, parent, step, target);
-                return Ok(());
+            for side in 0..WORDS / 2 {
+                let leaf = [after[2 * side], after[2 * side + 1]];
+                let differs = (leaf[0] ^ before[2 * side]) | (leaf[1] ^ before[2 * side + 1]) != 0;
+                self.leaves[position][side] = leaf;
+                self.changed_leaves[side] |= u64::from(differs) << position;
+                is_changed |= differs;
             }
-        };
-        self.push(
-            snapshot,
-            expander,
-            Candidate { root, parent, orbit_size: 1, step: step.id, has_new_nodes: false },
-        );
+            self.push_if(is_changed, snapshot, expander, candidate);
+        }
         Ok(())
     }
 
@@ -138,7 +140,8 @@ impl LookupBatch {
             Target::Same => return,
         };
         let has_new_nodes = target == Target::New;
-        self.push(snapshot, expander, Candidate { root, parent, orbit_size, step: step.id, has_new_nodes });
+        let step = expander.last_step(step.id);
+        self.push_if(true, snapshot, expander, Candidate { root, parent, orbit_size, step, has_new_nodes });
     }
 
     /// Returns the offset of the description.
@@ -156,9 +159,15 @@ impl LookupBatch {
     }
 
     #[inline(always)]
-    fn push(&mut self, snapshot: &Snapshot, expander: &mut Expander, candidate: Candidate) {
+    fn push_if(
+        &mut self,
+        condition: bool,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        candidate: Candidate,
+    ) {
         self.waiting[self.len] = candidate;
-        self.len += 1;
+        self.len += usize::from(condition);
         if self.len == LOOKUP_BATCH {
             self.look_up(snapshot, expander);
         }

@@ -10,8 +10,11 @@ use super::block::Block;
 use super::lookups::Candidate;
 use super::space::StateSpace;
 use crate::model::rules::StepId;
+use crate::model::store::prefetch;
 use crate::util::hashing::hash;
 use crate::util::records::Record;
+
+const PREFETCH_DISTANCE: usize = 8;
 
 /// Buffers that are reused for every window.
 #[derive(Default)]
@@ -35,9 +38,12 @@ impl NewStates {
         self.orbit_sizes.clear();
         self.last_steps.clear();
         self.table.clear();
-        self.table.resize((2 * candidates).next_power_of_two(), 0);
+        self.table.resize((3 * candidates).next_power_of_two(), 0);
         for successors in blocks.iter().map(|block| &block.successors) {
-            for candidate in &successors.candidates {
+            for (position, candidate) in successors.candidates.iter().enumerate() {
+                if let Some(ahead) = successors.candidates.get(position + PREFETCH_DISTANCE) {
+                    prefetch(&self.table[self.home_position(ahead.root)]);
+                }
                 let mut root = candidate.root;
                 if candidate.has_new_nodes {
                     root = space.store.intern_new_nodes(1, &mut &successors.new_nodes[root as usize..]);
@@ -48,9 +54,14 @@ impl NewStates {
     }
 
     #[inline]
+    fn home_position(&self, root: u64) -> usize {
+        hash(root) as usize & (self.table.len() - 1)
+    }
+
+    #[inline]
     fn add(&mut self, root: u64, candidate: &Candidate) {
         let mask = self.table.len() - 1;
-        let mut position = hash(root) as usize & mask;
+        let mut position = self.home_position(root);
         while self.table[position] != 0 {
             if self.roots[self.table[position] as usize - 1] == root {
                 return;

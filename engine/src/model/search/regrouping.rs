@@ -22,6 +22,8 @@ const MAX_CUTS: usize = 96;
 const MAX_FOOTPRINTS: usize = 1 << 12;
 /// The bits of a leaf that are filled, if there are more than two leaves. The rest is for later slots.
 const FILLED_BITS: u32 = 96;
+/// The same if there are two.
+const FILLED_BITS_OF_TWO: u32 = 120;
 
 /// A one-word state that uses more bits than this has little room for new values.
 const NEARLY_FULL_BITS: u32 = 56;
@@ -64,14 +66,14 @@ fn find_grouping(space: &StateSpace) -> Option<Grouping> {
     let by_number: Vec<u32> =
         (0..).zip(&layout.fields).filter(|(_, field)| field.mask != 0).map(|(slot, _)| slot).collect();
     let candidates = [order_by_adjacency(&rules, &by_number), by_number].into_iter().filter_map(|order| {
-        let (left, right) = order.split_at(sample.find_best_cut(&order)?);
+        let (left, right) = order.split_at(sample.find_best_cut(&rules, &order)?);
         let grouping = fill_leaves(&rules, layout, [left, right]);
         layout.regroup(&rules, &grouping)?;
-        Some((sample.count_nodes(&grouping), grouping))
+        Some((sample.estimate_cost(&grouping), grouping))
     });
-    let (nodes, grouping) = candidates.min_by_key(|(nodes, _)| *nodes)?;
-    // A new layout means re-encoding every state, so it must save at least a quarter of the nodes.
-    (layout.is_flat() || 4 * nodes < 3 * sample.count_nodes(&layout.grouping())).then_some(grouping)
+    let (cost, grouping) = candidates.min_by_key(|(cost, _)| *cost)?;
+    // A new layout means re-encoding every state, so it must save at least a quarter of the cost.
+    (layout.is_flat() || 4 * cost < 3 * sample.estimate_cost(&layout.grouping())).then_some(grouping)
 }
 
 /// Orders slots so that those of one footprint are close: the next slot is the one with the largest share of
@@ -99,17 +101,30 @@ fn order_by_adjacency(rules: &RuleSet, slots: &[u32]) -> Vec<u32> {
     order
 }
 
+fn count_bits(rules: &RuleSet, slots: &[u32]) -> u32 {
+    slots.iter().map(|&slot| (rules.slots[slot as usize].size - 1).ilog2() + 1).sum()
+}
+
+fn count_leaves(rules: &RuleSet, [left, right]: [&[u32]; 2]) -> usize {
+    let bits = count_bits(rules, left).max(count_bits(rules, right));
+    if bits <= FILLED_BITS_OF_TWO { 2 } else { 2 * bits.div_ceil(FILLED_BITS).next_power_of_two() as usize }
+}
+
+/// Returns the cost of a layout. Two leaves are preferred, because only their lookups are batched.
+fn weigh_nodes(nodes: usize, leaf_count: usize) -> usize {
+    if leaf_count > 2 { 2 * nodes } else { nodes }
+}
+
 /// Spreads the slots of each half over its leaves, in order.
 fn fill_leaves(rules: &RuleSet, layout: &Layout, halves: [&[u32]; 2]) -> Grouping {
-    let width = |&slot: &u32| (rules.slots[slot as usize].size - 1).ilog2() + 1;
-    let bits = halves.map(|slots| slots.iter().map(width).sum::<u32>());
-    let leaves_per_half = bits[0].max(bits[1]).div_ceil(FILLED_BITS).next_power_of_two();
+    let bits = halves.map(|slots| count_bits(rules, slots));
+    let leaves_per_half = count_leaves(rules, halves) as u32 / 2;
     let mut homes = vec![NO_LEAF; layout.fields.len()];
     for (half, slots) in (0..).zip(halves) {
         let mut position = 0;
         for slot in slots {
             homes[*slot as usize] = half * leaves_per_half + position * leaves_per_half / bits[half as usize];
-            position += width(slot);
+            position += count_bits(rules, &[*slot]);
         }
     }
     Grouping { leaf_count: 2 * leaves_per_half as usize, homes }
@@ -141,21 +156,22 @@ impl Sample<'_> {
         }
     }
 
-    /// Returns the length of the prefix of `order` that gives the fewest distinct halves.
-    fn find_best_cut(&self, order: &[u32]) -> Option<usize> {
+    /// Returns the length of the prefix of `order` whose distinct halves cost least.
+    fn find_best_cut(&self, rules: &RuleSet, order: &[u32]) -> Option<usize> {
         let (mut left, mut whole) = (vec![0; SAMPLE_STATES], vec![0; SAMPLE_STATES]);
         order.iter().for_each(|&slot| self.add_slot(&mut whole, slot));
         let stride = order.len().div_ceil(MAX_CUTS).max(1);
         let costs = (stride..order.len()).step_by(stride).map(|cut| {
             order[cut - stride..cut].iter().for_each(|&slot| self.add_slot(&mut left, slot));
             let right = whole.iter().zip(&left).map(|(whole, left)| whole.wrapping_sub(*left));
-            (estimate_values(left.iter().copied()) + estimate_values(right), cut)
+            let nodes = estimate_values(left.iter().copied()) + estimate_values(right);
+            (weigh_nodes(nodes, count_leaves(rules, order.split_at(cut).into())), cut)
         });
         costs.min().map(|(_, cut)| cut)
     }
 
-    /// Estimates the number of tree nodes below the roots with this grouping.
-    fn count_nodes(&self, grouping: &Grouping) -> usize {
+    /// Estimates the cost of the tree nodes below the roots with this grouping.
+    fn estimate_cost(&self, grouping: &Grouping) -> usize {
         let mut hashes = vec![vec![0; SAMPLE_STATES]; 2 * grouping.leaf_count];
         for (slot, &leaf) in (0..).zip(&grouping.homes).filter(|&(_, &leaf)| leaf != NO_LEAF) {
             self.add_slot(&mut hashes[grouping.leaf_count + leaf as usize], slot);
@@ -166,7 +182,7 @@ impl Sample<'_> {
             hashes[node / 2].iter_mut().zip(&child).for_each(|(sum, part)| *sum = sum.wrapping_add(*part));
             count += estimate_values(child.into_iter());
         }
-        count
+        weigh_nodes(count, grouping.leaf_count)
     }
 }
 

@@ -196,6 +196,8 @@ impl<'h> Session<'h> {
         let rules = Arc::clone(&self.space.rules);
         let rules = rules.read().expect("rules are not poisoned");
         self.reached_goals.resize(rules.forest.trees.len());
+        let states = tasks.iter().map(Task::indexable_states).sum();
+        self.space.index_cache.prepare(&rules, &self.space.layout, &self.reached_goals, states);
         let mut expanders = std::mem::take(&mut self.expanders);
         let checks_steps = self.refinement.is_some() || !self.space.affected.step_properties.is_empty();
         let snapshot = self.space.snapshot(&rules, &self.reached_goals, T::NEEDS_WORDS || checks_steps);

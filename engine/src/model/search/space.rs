@@ -3,7 +3,9 @@
 use std::ops::Range;
 use std::sync::{Arc, RwLock, RwLockReadGuard};
 
-use crate::model::expand::{Expander, PropertyBits, Snapshot, Target, TreeSet, Triggers};
+use crate::model::expand::{
+    Expander, IndexCache, PropertyBits, Snapshot, StepEffects, Target, TreeSet, Triggers,
+};
 use crate::model::layout::{Fit, Grouping, Layout};
 use crate::model::patches::{AffectedTrees, Patches};
 use crate::model::rules::{Leaf, RuleSet, TreeKind};
@@ -22,6 +24,8 @@ pub struct StateSpace {
     pub affected: AffectedTrees,
     pub triggers: Triggers,
     property_bits: PropertyBits,
+    step_effects: StepEffects,
+    pub index_cache: IndexCache,
     pub store: Store,
     orbit_sizes: OrbitSizes,
     pub merged: MergedStates,
@@ -45,6 +49,8 @@ impl StateSpace {
             affected,
             triggers,
             property_bits: PropertyBits::default(),
+            step_effects: StepEffects::default(),
+            index_cache: IndexCache::default(),
             store,
             orbit_sizes: OrbitSizes::default(),
             merged: MergedStates::default(),
@@ -81,7 +87,9 @@ impl StateSpace {
         self.patches.extend(&rules, &rules.step_outcomes.order, &self.layout);
         self.affected.update(&rules);
         self.triggers.update(&rules);
-        self.property_bits = PropertyBits::new(&rules, &self.layout);
+        self.property_bits = PropertyBits::new(&rules, &self.layout, &[TreeKind::Always]);
+        self.step_effects.update(&rules, &self.layout);
+        self.index_cache.index = None;
         fit
     }
 
@@ -156,6 +164,8 @@ impl StateSpace {
             orbit_sizes: self.orbit_sizes.sizes(),
             merged: &self.merged,
             property_bits: &self.property_bits,
+            step_effects: &self.step_effects,
+            bitmap_index: self.index_cache.index.as_ref(),
             needs_words: needs_words || rules.symmetry.is_some(),
             reached_goals,
         }

@@ -125,6 +125,12 @@ pub struct Context<'a> {
 const TREES_PER_CLOCK_READ: usize = 4096;
 
 impl Context<'_> {
+    /// Returns whether there is a refinement or a step property.
+    #[inline]
+    pub fn checks_steps(&self) -> bool {
+        self.refinement.is_some() || !self.snapshot.affected.step_properties.is_empty()
+    }
+
     /// Returns whether to stop before this state. The more trees a model has, the more often the deadline is
     /// checked.
     #[inline]
@@ -146,6 +152,10 @@ pub trait Task: Send {
     fn advance(&mut self, context: &Context, expander: &mut Expander);
     /// Returns whether `advance` has more to do.
     fn is_pending(&self) -> bool;
+    /// Estimates the number of states that `advance` could evaluate with a `BitmapIndex`.
+    fn indexable_states(&self) -> usize {
+        0
+    }
     /// Returns whether the task has a finding, which makes all later tasks unnecessary.
     fn has_finding(&self) -> bool;
     fn take_queries(&mut self) -> Queries;

@@ -52,7 +52,7 @@ pub struct Interner<K> {
     index: Vec<Bucket>,
     /// The number of low bits of an entry that hold the number.
     number_bits: u32,
-    /// The number of threads that rebuild a large index. With more than one, removing keys is slow.
+    /// The number of threads that add many keys to the index. With more than one, removing keys is slow.
     pub threads: usize,
 }
 
@@ -68,8 +68,8 @@ const MAX_LOAD: (usize, usize) = (5, 6);
 const GROWTH_FACTOR: (usize, usize) = (4, 3);
 /// The number of keys to prefetch ahead in bulk insertions.
 const PREFETCH_DISTANCE: usize = 32;
-/// The minimum number of keys per thread when the index is rebuilt in parallel.
-const KEYS_PER_THREAD: usize = 1 << 16;
+/// The minimum number of keys per thread when the index is filled in parallel.
+const KEYS_PER_THREAD: usize = 1 << 13;
 
 impl<K: Key> Interner<K> {
     pub fn with_zero(zero: K) -> Self {
@@ -271,27 +271,27 @@ impl<K: Key> Interner<K> {
         free_table(&mut self.index);
         self.index = allocate_table(buckets);
         self.number_bits = (usize::BITS - (buckets * BUCKET_ENTRIES).leading_zeros()).min(32);
-        match self.threads.min(self.keys.len() / KEYS_PER_THREAD) {
-            0 | 1 => self.index_from(0),
-            threads => self.index_in_parallel(threads),
-        }
+        self.index_from(0);
     }
 
     /// Adds the keys from number `first` on to the index.
     fn index_from(&mut self, first: usize) {
-        let (keys, mut hashes) = (std::mem::take(&mut self.keys), [0; PREFETCH_DISTANCE]);
+        let threads = self.threads.min((self.keys.len() - first) / KEYS_PER_THREAD);
+        if threads > 1 {
+            return self.index_in_parallel(first, threads);
+        }
+        let mut hashes = [0; PREFETCH_DISTANCE];
         let mut start = |table: &Self, number: usize| {
-            let hash = keys.get(number).map_or(0, |key| key.hash());
-            table.prefetch_index(hash);
-            std::mem::replace(&mut hashes[(number - first) % PREFETCH_DISTANCE], hash)
+            let hash = table.keys.get(number).map_or(0, |key| key.hash());
+            prefetch_home(&table.index, table.home_position(hash), first);
+            std::mem::replace(&mut hashes[number % PREFETCH_DISTANCE], hash)
         };
-        for number in first..keys.len().min(first + PREFETCH_DISTANCE) {
+        for number in first..self.len().min(first + PREFETCH_DISTANCE) {
             start(self, number);
         }
-        for number in first..keys.len() {
+        for number in first..self.len() {
             self.add_entry(start(self, number + PREFETCH_DISTANCE), number as u32);
         }
-        self.keys = keys;
     }
 
     #[inline]
@@ -302,8 +302,8 @@ impl<K: Key> Interner<K> {
         }
     }
 
-    /// Adds all keys to the empty index. The threads fill disjoint parts of it.
-    fn index_in_parallel(&mut self, threads: usize) {
+    /// Like `index_from`, with threads that fill disjoint parts of the index.
+    fn index_in_parallel(&mut self, first: usize, threads: usize) {
         let (keys, buckets, mask) = (&self.keys[..], self.index.len(), self.number_mask());
         let part_len = buckets.div_ceil(threads);
         let parts = Mutex::new(self.index.chunks_mut(part_len).enumerate());
@@ -311,7 +311,7 @@ impl<K: Key> Interner<K> {
         let claim = || parts.lock().expect("no thread has panicked").next();
         let work = || {
             while let Some((position, part)) = claim() {
-                let numbers = fill_part(part, position * part_len, buckets, mask, keys);
+                let numbers = fill_part(part, position * part_len, buckets, mask, keys, first);
                 overflow.lock().expect("no thread has panicked").extend(numbers);
             }
         };
@@ -328,20 +328,40 @@ impl<K: Key> Interner<K> {
     }
 }
 
-/// Fills the part of an index of `buckets` buckets that begins at `start`, with the keys whose home is in it.
-/// Returns the numbers of those that overflow its end.
-fn fill_part<K: Key>(part: &mut [Bucket], start: usize, buckets: usize, mask: u32, keys: &[K]) -> Vec<u32> {
-    const CHUNK_KEYS: usize = 128;
+/// Prefetches a bucket for adding the keys from number `first` on. An index that is not new has many full
+/// buckets, which overflow into the next.
+#[inline]
+fn prefetch_home(index: &[Bucket], position: usize, first: usize) {
+    prefetch(index.as_ptr().wrapping_add(position));
+    if first > 0 {
+        prefetch(index.as_ptr().wrapping_add(position + 1));
+    }
+}
+
+/// Fills the part of an index of `buckets` buckets that begins at `start`, with the keys from number
+/// `first` on whose home is in it. Returns the numbers of those that overflow its end.
+fn fill_part<K: Key>(
+    part: &mut [Bucket],
+    start: usize,
+    buckets: usize,
+    mask: u32,
+    keys: &[K],
+    first: usize,
+) -> Vec<u32> {
+    const CHUNK_KEYS: usize = 2048;
     let (mut overflow, mut selected) = (Vec::new(), [(0, 0); CHUNK_KEYS]);
-    for (first, chunk) in (0_u32..).step_by(CHUNK_KEYS).zip(keys.chunks(CHUNK_KEYS)) {
+    for (chunk_start, chunk) in (first as u32..).step_by(CHUNK_KEYS).zip(keys[first..].chunks(CHUNK_KEYS)) {
         let mut len = 0;
-        for (number, hash) in (first..).zip(chunk.iter().map(|key| key.hash())) {
+        for (number, hash) in (chunk_start..).zip(chunk.iter().map(|key| key.hash())) {
             let position = home_position(hash, buckets).wrapping_sub(start);
             selected[len % CHUNK_KEYS] = (position, hash as u32 & !mask | (number + 1));
             len += usize::from(position < part.len());
         }
-        selected[..len].iter().for_each(|&(position, _)| prefetch(&part[position]));
-        for &(position, entry) in &selected[..len] {
+        selected[..len].iter().take(PREFETCH_DISTANCE).for_each(|&(position, _)| prefetch(&part[position]));
+        for (done, &(position, entry)) in selected[..len].iter().enumerate() {
+            if let Some(&(ahead, _)) = selected[..len].get(done + PREFETCH_DISTANCE) {
+                prefetch_home(part, ahead, first);
+            }
             if !part[position..].iter_mut().any(|bucket| bucket.try_push(entry)) {
                 overflow.push((entry & mask) - 1);
             }

@@ -16,6 +16,7 @@ mod parents;
 mod roots;
 
 pub use archive::{create_temp_file, read_at};
+pub use buckets::prefetch;
 pub use interner::{Interner, Key};
 pub use merged::MergedStates;
 pub use orbits::{OrbitSizes, total_size};
@@ -23,8 +24,6 @@ pub use owners::Partitioner;
 pub use packed::PackedStates;
 pub use parents::Parents;
 pub use roots::{DISK_ACCESSIBLE, Roots};
-
-use buckets::prefetch;
 
 use crate::model::layout::{LEAF_WORDS, Layout};
 use crate::util::records::Record;
@@ -103,7 +102,13 @@ impl Store {
 
     /// Decompresses a root into `words` and its node ids into `ids`. Subtrees whose id already matches are
     /// skipped.
+    #[inline(always)]
     pub fn decompress(&self, root: u64, words: &mut [u64], ids: &mut [u32]) {
+        if let [left, right] = &self.leaves[..] {
+            // Copying both leaves costs less than a mispredicted branch.
+            (ids[2], ids[3]) = unpair(root);
+            return words.copy_from_slice([left.key(ids[2]), right.key(ids[3])].as_flattened());
+        }
         self.visit_changes(root, ids, &mut |position, word| words[position] = word);
     }
 
@@ -407,7 +412,8 @@ mod tests {
         let mut table = Interner::default();
         table.threads = 3;
         let keys: Vec<u64> = (0..300_000).map(|number| hash(number) >> 8).collect();
-        for chunk in keys.chunks(777) {
+        let (few_at_once, many_at_once) = keys.split_at(150_000);
+        for chunk in few_at_once.chunks(777).chain(many_at_once.chunks(25_000)) {
             assert!(chunk.iter().all(|&key| table.find(key).is_none()));
             table.append(chunk);
         }

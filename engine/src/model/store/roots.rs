@@ -38,7 +38,7 @@ impl Roots {
         Roots { archive, ..Roots::default() }
     }
 
-    /// Has this many threads rebuild the index, unless roots can spill and must often be removed.
+    /// Has this many threads fill the index, unless roots can spill and must often be removed.
     pub fn set_thread_count(&mut self, threads: usize) {
         self.recent.threads = if self.can_spill() { 1 } else { threads };
     }

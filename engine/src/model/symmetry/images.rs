@@ -13,6 +13,9 @@ use crate::util::hashing::hash;
 /// The largest shift applied to the weights of later slots, in bits.
 const MAX_WEIGHT_SHIFT: u32 = 36;
 
+/// The weights of this many atoms are added at once. Sums past the last atom are ignored.
+pub const LANES: usize = 4;
+
 /// An element of the symmetry group: one permutation number for each class of atoms.
 pub type Permutation = Vec<u32>;
 
@@ -40,7 +43,7 @@ pub struct Symmetry {
     /// The images of the cells under each adjacent transposition.
     swaps: Vec<Vec<u32>>,
     /// A random weight for each (cell, atom) pair. Pairs that a permutation maps to each other have the same
-    /// weight, and default values have weight 0.
+    /// weight, and default values have weight 0. It is padded by `LANES`.
     pub weights: Vec<u64>,
     weight_count: u64,
     /// For each slot, whether some permutation moves one of its cells.
@@ -194,7 +197,7 @@ impl Symmetry {
         let class_starts: Vec<usize> = (0..self.classes.len())
             .map(|class| self.classes[..class].iter().map(|class| class.size).sum())
             .collect();
-        self.weights.resize(self.cells.len() * atoms, 0);
+        self.weights.resize(self.cells.len() * atoms + LANES, 0);
         for cell in first_new..self.cells.len() {
             let (slot, value) = self.cells[cell];
             for atom in 0..atoms {

@@ -6,15 +6,17 @@
 //! orders are tried and the least state is chosen. Correctness does not depend on the weights: a collision
 //! only means more orders to try.
 
-use super::images::{Permutation, Symmetry};
+use super::images::{LANES, Permutation, Symmetry};
 use crate::model::layout::Layout;
 use crate::util::hashing::hash;
 
-/// One thread's reusable buffers for canonicalisation.
+/// One thread's reusable buffers for canonicalisation. They are valid for one layout.
 #[derive(Default)]
 pub struct SymmetryScratch {
-    /// The signatures of the parent state; empty until they are computed.
+    /// The last parent state, and its signatures.
+    parent: Vec<u64>,
     parent_signatures: Vec<u64>,
+    is_parent_current: bool,
     signatures: Vec<u64>,
     /// The permutation that produced the last canonical state.
     pub permutation: Permutation,
@@ -27,9 +29,15 @@ pub struct SymmetryScratch {
 }
 
 impl SymmetryScratch {
+    /// Returns whether the last state was canonical already.
+    #[inline]
+    pub fn is_identity(&self) -> bool {
+        self.permutation.iter().all(|&permutation| permutation == 0)
+    }
+
     /// Must be called when the parent state changes.
     pub fn reset_parent(&mut self) {
-        self.parent_signatures.clear();
+        self.is_parent_current = false;
     }
 }
 
@@ -46,7 +54,7 @@ impl Symmetry {
     ) -> u32 {
         self.compute_signatures(layout, parent, words, scratch);
         let has_no_ties = self.sort_atoms(scratch);
-        if has_no_ties && scratch.permutation.iter().all(|&permutation| permutation == 0) {
+        if has_no_ties && scratch.is_identity() {
             return self.order;
         }
         self.list_cells(layout, words, scratch);
@@ -68,40 +76,53 @@ impl Symmetry {
         words: &[u64],
         scratch: &mut SymmetryScratch,
     ) {
-        if scratch.parent_signatures.is_empty() {
-            scratch.parent_signatures.resize(self.atoms, 0);
-            for (index, &word) in parent.iter().enumerate() {
-                self.update_signatures(layout, index, 0, word, word, &mut scratch.parent_signatures);
-            }
+        if !scratch.is_parent_current {
+            scratch.parent.resize(parent.len(), 0);
+            scratch.parent_signatures.resize(self.atoms.next_multiple_of(LANES), 0);
+            scratch.signatures.clone_from(&scratch.parent_signatures);
+            self.update_signatures(
+                layout,
+                &scratch.parent,
+                parent,
+                &scratch.signatures,
+                &mut scratch.parent_signatures,
+            );
+            scratch.parent.copy_from_slice(parent);
+            scratch.is_parent_current = true;
         }
-        scratch.signatures.clone_from(&scratch.parent_signatures);
-        for (index, (&old, &new)) in parent.iter().zip(words).enumerate() {
-            self.update_signatures(layout, index, old, new, old ^ new, &mut scratch.signatures);
-        }
+        self.update_signatures(layout, parent, words, &scratch.parent_signatures, &mut scratch.signatures);
     }
 
-    /// Updates the signatures for the slots of one word that differ between `old` and `new`.
-    #[inline]
+    /// Computes the signatures of the state `new` from those of the state `old`.
     fn update_signatures(
         &self,
         layout: &Layout,
-        index: usize,
-        old: u64,
-        new: u64,
-        mut changed: u64,
-        signatures: &mut [u64],
+        old: &[u64],
+        new: &[u64],
+        old_signatures: &[u64],
+        new_signatures: &mut [u64],
     ) {
-        while changed != 0 {
-            let slot = layout.owners[index][changed.trailing_zeros() as usize];
-            let field = layout.fields[slot as usize];
-            changed &= !(field.mask << field.shift);
-            let weights = |word: u64| {
-                let cell = self.cell_ids.get(slot, (word >> field.shift & field.mask) as u32) as usize;
-                &self.weights[cell * self.atoms..(cell + 1) * self.atoms]
-            };
-            for ((signature, &old), &new) in signatures.iter_mut().zip(weights(old)).zip(weights(new)) {
-                *signature = signature.wrapping_add(new).wrapping_sub(old);
+        let lanes = |values: &[u64]| *values.first_chunk::<LANES>().expect("the values are padded");
+        for first_atom in (0..self.atoms).step_by(LANES) {
+            let mut sums = lanes(&old_signatures[first_atom..]);
+            for ((&old, &new), owners) in old.iter().zip(new).zip(&layout.owners) {
+                let mut changed = old ^ new;
+                while changed != 0 {
+                    let slot = owners[changed.trailing_zeros() as usize];
+                    let field = layout.fields[slot as usize];
+                    changed &= !(field.mask << field.shift);
+                    let weights = |word: u64| {
+                        let cell =
+                            self.cell_ids.get(slot, (word >> field.shift & field.mask) as u32) as usize;
+                        lanes(&self.weights[cell * self.atoms + first_atom..])
+                    };
+                    let (removed, added) = (weights(old), weights(new));
+                    for lane in 0..LANES {
+                        sums[lane] = sums[lane].wrapping_add(added[lane]).wrapping_sub(removed[lane]);
+                    }
+                }
             }
+            new_signatures[first_atom..][..LANES].copy_from_slice(&sums);
         }
     }
 
@@ -124,6 +145,11 @@ impl Symmetry {
         let (mut first, mut has_no_ties) = (0, true);
         for class in &self.classes {
             let signatures = &scratch.signatures[first..first + class.size];
+            first += class.size;
+            if signatures.is_sorted_by(|signature, next| signature < next) {
+                scratch.permutation.push(0);
+                continue;
+            }
             let mut digits = 0;
             for (atom, signature) in signatures.iter().enumerate() {
                 let equal_before = signatures[..atom].iter().filter(|&other| other == signature).count();
@@ -132,7 +158,6 @@ impl Symmetry {
                 digits = digits * class.size + rank;
             }
             scratch.permutation.push(class.number_of(digits));
-            first += class.size;
         }
         has_no_ties
     }

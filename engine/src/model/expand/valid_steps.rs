@@ -1,0 +1,71 @@
+//! A lossy cache of the steps that satisfy the refinement and the step properties.
+//!
+//! Those checks read only some of the slots. Their result depends on the partial state of these slots, and on
+//! the step's *effect*: the part of its outcome that changes them.
+
+use super::properties::PropertyBits;
+use super::{Expander, Snapshot, Step};
+use crate::model::layout::Layout;
+use crate::model::rules::{Outcome, RuleSet, TreeKind};
+use crate::util::bit_set::FixedBitSet;
+use crate::util::hashing::FastMap;
+
+const EFFECT_WORDS: usize = 4;
+/// All effects from this number on share it, and are never cached.
+const UNCACHED_EFFECT: u32 = 64 * EFFECT_WORDS as u32 - 1;
+
+pub type EffectSet = FixedBitSet<EFFECT_WORDS>;
+
+/// The bits that the checks of steps observe, and the number of each outcome's effect on them.
+#[derive(Default)]
+pub struct StepEffects {
+    pub bits: PropertyBits,
+    numbers: FastMap<Outcome, u32>,
+    by_outcome: Vec<u32>,
+    /// The number of entries of `RuleSet::step_outcomes` that are numbered.
+    numbered: usize,
+}
+
+impl StepEffects {
+    pub fn update(&mut self, rules: &RuleSet, layout: &Layout) {
+        let kinds = [TreeKind::Mapping, TreeKind::StepProperty, TreeKind::Continuation];
+        let has_checks = rules.forest.trees.iter().any(|tree| kinds.contains(&tree.kind));
+        // A direct run may read any slot.
+        let bits = if !has_checks || rules.direct.is_used() {
+            PropertyBits::default()
+        } else {
+            PropertyBits::new(rules, layout, &kinds)
+        };
+        if bits != self.bits {
+            *self = StepEffects { bits, ..StepEffects::default() };
+        }
+        if self.bits.is_empty() {
+            return;
+        }
+        self.by_outcome.resize(rules.outcomes.len(), UNCACHED_EFFECT);
+        for &outcome in &rules.step_outcomes.order[self.numbered..] {
+            let mut effect = rules.outcomes[outcome as usize].clone();
+            effect.writes.retain(|&(slot, _)| self.bits.contains(slot));
+            effect.operators.retain(|&operator| self.bits.contains(rules.operators[operator as usize].slot));
+            let next = (self.numbers.len() as u32).min(UNCACHED_EFFECT);
+            self.by_outcome[outcome as usize] = *self.numbers.entry(effect).or_insert(next);
+        }
+        self.numbered = rules.step_outcomes.order.len();
+    }
+}
+
+impl Expander {
+    /// Returns whether all these steps from the current state are known to pass their checks.
+    #[inline]
+    pub fn are_known_valid(&mut self, snapshot: &Snapshot, mut steps: impl Iterator<Item = Step>) -> bool {
+        let Some(valid) = self.valid_steps.get(&self.words) else { return false };
+        steps.all(|step| valid.contains(snapshot.step_effects.by_outcome[step.outcome as usize]))
+    }
+
+    /// Records that these steps from the current state have passed their checks.
+    pub fn record_valid(&mut self, snapshot: &Snapshot, steps: &[Step]) {
+        let Some(valid) = self.valid_steps.insert(&self.words) else { return };
+        steps.iter().for_each(|step| valid.insert(snapshot.step_effects.by_outcome[step.outcome as usize]));
+        valid.remove(UNCACHED_EFFECT);
+    }
+}
