@@ -134,6 +134,11 @@ def test_all_backends_make_the_same_choices(tmp_path: Path) -> None:
     assert search_json(CheckedPool(), cluster=Cluster(3))["covered"] == expected["covered"]
 
 
+def test_no_kind_of_method_falls_back_to_tracked_runs() -> None:
+    profile = explore(CheckedPool(), direct="on").profile
+    assert [cost.name for cost in profile if cost.tracked_runs * 10 > cost.direct_runs > 0] == []
+
+
 def test_a_trigger_that_holds_only_in_direct_runs_is_not_vacuous() -> None:
     result = explore(CheckedPool(), properties=["drains"], direct="on")
     assert (result.verdict, result.vacuous) == (Verdict.HOLDS, ())
@@ -324,7 +329,9 @@ def test_messages_in_flight_are_read_before_and_after_sending(kind: str) -> None
                 w.reply(m, Note(hops=1))
 
     compare(Relay(), states=80, direct=["on"])
-    assert list_direct(explore(Relay(), depth=3, direct="on")) == {"start", "forward"}
+    result = explore(Relay(), depth=3, direct="on")
+    assert list_direct(result) == {"start", "forward"}
+    assert not any(cost.tracked_runs for cost in result.profile if cost.direct_runs)
 
 
 class Late(Model):

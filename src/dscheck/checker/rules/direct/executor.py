@@ -110,18 +110,19 @@ class Executor:
         system, instance = self._system, self._system.instances[tree]
         is_plain_action = instance.kind == "action" and not system.model.layout.up
         if is_plain_action or _returns_bool(instance):
-            call = partial(instance.source, system.model, *instance.args)
+            function, arguments = instance.source, (system.model, *instance.args)
         else:
-            call = partial(instance.perform, cast("TrackedRun", self._run))
+            function, arguments = instance.perform, (self._run,)
         if instance.kind not in STEPS:
             if_true = system.encode_result(instance, 1) if _returns_bool(instance) else None
-            return call.func, call.args, False, if_true
+            return function, arguments, False, if_true
+        call = partial(function, *arguments)
         self._steps[tree] = step = wrap_step(system.model, call)
         if step is not call:
             return step, (), True, None
         if is_plain_action:
             self._bare_actions.add(tree)
-        return call.func, call.args, True, None
+        return function, arguments, True, None
 
     def list_disabled(self, tree: int, offset: int) -> list[int]:
         """Return the trees that are disabled whenever this one fails a guard at that bytecode offset."""
