@@ -126,8 +126,8 @@ pub struct EnabledSteps<'a> {
     paths: [u64; MAX_SECTIONS * SECTION_WORDS],
     /// A bit for each word of `paths` that is not 0.
     used_words: u64,
-    /// A counter of one byte for each path, so that one addition counts eight paths. Among the paths of a word,
-    /// number `p` has byte `p / 8` of element `p % 8`.
+    /// A counter of one byte for each path, so that one addition counts eight paths. Among the paths of a
+    /// word, number `p` has byte `p / 8` of element `p % 8`.
     counters: Vec<[u64; 8]>,
     counted_states: u8,
 }

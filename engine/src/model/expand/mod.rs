@@ -218,7 +218,7 @@ impl Expander {
         self.mark_stale_trees(snapshot);
     }
 
-    /// Like `move_to`, but only for computing successors. Trees cannot be evaluated before `mark_stale_trees`.
+    /// Like `move_to`, but only for computing successors. Call `mark_stale_trees` before evaluating trees.
     #[inline(always)]
     pub fn load(&mut self, snapshot: &Snapshot, index: u32) {
         self.symmetry_scratch.reset_parent();

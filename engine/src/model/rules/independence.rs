@@ -7,8 +7,8 @@
 //! counted and checked, but its successor need not be computed. No state is lost, and none changes its
 //! number.
 //!
-//! With symmetry reduction, the same holds for orbits, provided that `b` gave `s` itself and not another state
-//! of its orbit. Otherwise `s` has no last step.
+//! With symmetry reduction, the same holds for orbits, provided that `b` gave `s` itself and not another
+//! state of its orbit. Otherwise `s` has no last step.
 
 use super::forest::NodeId;
 use crate::util::bit_set::FixedBitSet;
