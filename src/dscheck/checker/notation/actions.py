@@ -88,9 +88,10 @@ def choose(options: Iterable[T]) -> T:
         ModelError: `options` is a string or not iterable, or the caller is a property.
     """
     run = require_run("choose(...)")
-    if type(options) is range:  # not copied: a log may select one of very many options
-        return cast(T, run.choose(options))
-    if type(options) in (list, tuple):
+    if type(options) is tuple or type(options) is range:  # a log may select one of very many options
+        chosen: T = run.choose(options)
+        return chosen
+    if type(options) is list:
         return cast(T, run.choose(tuple(options)))
     if isinstance(options, str) or not isinstance(options, Iterable):
         raise ModelError(f"choose({options!r}): write the options as a tuple, such as choose((1, 2, 3))")

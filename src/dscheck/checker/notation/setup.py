@@ -6,10 +6,7 @@ choices. Every run must create the same nodes, and its assignments are one initi
 
 from __future__ import annotations
 
-import itertools
-from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
@@ -41,8 +38,7 @@ def set_up(model: Model) -> None:
     layout = Layout(model, tuple(draft.nodes), draft.domains)
     starts: dict[Hashable, InitialState] = {}
     shared: dict[str, Any] = {}
-    change_numbers: defaultdict[Hashable, int] = defaultdict(itertools.count().__next__)  # to save memory
-    default_key = cache(lambda place: values.key(layout.default(place)))
+    changes = _Changes(layout)
     for run in _enumerate_runs(model, original_attributes, created, layout):
         run.check_same("nodes", list(layout.nodes), run.nodes)
         attributes = run.attributes(original_attributes)
@@ -50,10 +46,9 @@ def set_up(model: Model) -> None:
             for name in shared | attributes:
                 run.check_same(name, shared.get(name), attributes.get(name))
         shared = attributes
-        keys = zip(run.written, map(values.key, run.written.values()), strict=True)
-        changed = {place: key for place, key in keys if key != default_key(place)}
-        start = InitialState({place: run.written[place] for place in changed}, tuple(run.sent))
-        identity = (frozenset(map(change_numbers.__getitem__, changed.items())), values.key(start.sent))
+        changed, numbers = changes.select(run.written)
+        start = InitialState(changed, tuple(run.sent))
+        identity = (numbers, values.key(start.sent))
         if identity in starts:
             layout.repeated_starts.append(start)
         else:
@@ -64,18 +59,48 @@ def set_up(model: Model) -> None:
         freeze_attributes(owner)
 
 
+class _Changes:
+    """Numbers the assignments of `setup`. Number 0 stands for a declared initial value."""
+
+    def __init__(self, layout: Layout) -> None:
+        self._layout = layout
+        self._numbers: dict[Hashable, int] = {}
+        self._last: dict[Place, tuple[Any, int]] = {}
+        """The latest value and number at each place. Consecutive runs mostly assign the same objects."""
+
+    def select(self, written: dict[Place, Any]) -> tuple[dict[Place, Any], tuple[int, ...]]:
+        """Return the values that differ from the declared ones, and their sorted numbers."""
+        changed, numbers = {}, []
+        for place, value in written.items():
+            last_value, number = self._last.get(place, (None, None))
+            if number is None or value is not last_value:
+                number = self._number(place, values.key(value))
+                self._last[place] = value, number
+            if number:
+                changed[place] = value
+                numbers.append(number)
+        return changed, tuple(sorted(numbers))
+
+    def _number(self, place: Place, key: Hashable) -> int:
+        if (place, key) not in self._numbers:
+            is_default = key == values.key(self._layout.default(place))
+            self._numbers[place, key] = 0 if is_default else len(self._numbers) + 1
+        return self._numbers[place, key]
+
+
 def _enumerate_runs(
     model: Model, original_attributes: dict[str, Any], created: list[Node], layout: Layout | None
 ) -> Iterator[SetupRun]:
     """Yield one run of `setup` for each combination of choices that passes every `require`."""
     script: list[int] | None = []
+    name = f"{model}.setup"
     while script is not None:
         run = SetupRun(model, created, layout, script)
         vars(model).clear()
         vars(model).update(original_attributes, layout=run.layout, _setup_run=run)
         try:
-            with running(run), user_code(f"{model}.setup"):
-                check_returns_none(f"{model}.setup", cast(object, model.setup()))
+            with running(run), user_code(name):
+                check_returns_none(name, cast(object, model.setup()))
         except Disabled:
             pass
         else:

@@ -161,6 +161,9 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
             yield (key, self[key]) if has_key else self[key]
 
     def __setitem__(self, key: Hashable, value: Any) -> None:
+        if self.builtin is None and self._entries.holds_value:
+            self._entries.set(self._owner, value, key)  # it looks up the key itself
+            return
         key = self._owner.layout.place(self._owner, self._variable, key).key
         if self.builtin is None:
             self._entries.set(self._owner, value, key)

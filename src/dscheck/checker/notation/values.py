@@ -170,7 +170,7 @@ def _safe_repr(value: object) -> str:
 
 def check_value(value: object, context: object) -> None:
     """Raise ModelError, with a fix, if a value is mutable or cannot be compared with others."""
-    if problem := _find_problem(value, MAX_DEPTH):
+    if type(value) not in _ATOMS and (problem := _find_problem(value, MAX_DEPTH)):
         raise ModelError(f"{context}: {problem}")
 
 

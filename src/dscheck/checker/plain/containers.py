@@ -238,7 +238,7 @@ class _Entries(dict[Any, Any]):
 class PlainTable(TrackedTable):
     """A table variable."""
 
-    __slots__ = ("__contains__", "__getitem__", "__iter__", "__len__", "__setitem__")
+    __slots__ = ("__contains__", "__getitem__", "__iter__", "__len__", "__setitem__", "get")
 
     def __init__(self, owner: Any, variable: str, entries: Variable, written: Written) -> None:
         super().__init__(owner, variable, entries)

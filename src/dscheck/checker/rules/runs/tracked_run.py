@@ -11,7 +11,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.properties import MONITORED
-from dscheck.checker.notation.run import Disabled, Loop
+from dscheck.checker.notation.run import Disabled, Loop, Place
 from dscheck.checker.notation.values import format_value, key, order
 from dscheck.checker.rules.runs.slot_run import SlotRun
 from dscheck.checker.rules.slot import Observe, State, pad_state
@@ -119,11 +119,14 @@ class TrackedRun(SlotRun):
 def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     """Return the distinct initial states, with the messages that set-up has sent."""
     slots, states = encoding.slots, []
+    writes: dict[tuple[Place, int], tuple[int, int]] = {}  # by the id of a value; most occur in many states
     for start in encoding.layout.starts:
         state = encoding.default.copy()
         for place, value in start.values.items():
-            slot = slots[place]
-            state[slot.number] = slot.number_of(value)
+            if (write := writes.get((place, id(value)))) is None:
+                write = writes[place, id(value)] = slots[place].number, slots[place].number_of(value)
+            slot, number = write
+            state[slot] = number
         if start.sent:
             run = TrackedRun(encoding, observe_state(state))
             for message in start.sent:
