@@ -109,6 +109,7 @@ nav:
       - how-to/mutate.md
       - how-to/traces.md
       - how-to/large-models.md
+      - how-to/random-walks.md
       - how-to/views.md
       - how-to/long-searches.md
       - how-to/cluster.md

@@ -22,10 +22,12 @@ from benchmarks.detection.linearizable import section as linearizable
 from benchmarks.detection.outcomes import Report, Request, Trial
 from benchmarks.detection.record import section as record
 from benchmarks.detection.verify import section as verify
+from benchmarks.detection.walks import section as walks
 from benchmarks.process import BenchmarkError
 
 SECTIONS: Final = {
     "explore": explore,
+    "walks": walks,
     "follow": follow,
     "linearizable": linearizable,
     "verify": verify,

@@ -86,6 +86,19 @@ class Rules:
         """
     def grow_slot(self, slot: int, size: int) -> None:
         """Extend the slot's domain to `range(size)`."""
+    def describe_next_tree(
+        self,
+        method: int,
+        nodes: list[int],
+        is_fault: bool,
+        fairness: int,
+        propositions: list[tuple[int, int]],
+    ) -> None:
+        """For guided walks, describe the first tree that has no description. Nodes are numbered from 1.
+
+        `propositions` has, for each liveness property, those that hold if the tree is enabled and those
+        that hold if it is taken.
+        """
     def add_group(self) -> int:
         """Add a group: an ordered set of slots, whose members are those with a non-default value."""
     def extend_group(self, group: int, slot: int) -> None:
@@ -282,6 +295,14 @@ class Report:
     """Time spent on the search before it was resumed."""
     journal_error: str | None
     """The error that stopped journal writing, if any."""
+    walks: int
+    """The number of random walks that were taken, in whole or in part."""
+    is_estimate: bool
+    """Whether random walks visited too many states to count them exactly."""
+    liveness: tuple[int, int | None] | None
+    """If `trace` violates a liveness property: its position, and the number of steps before any cycle."""
+    is_unshortened: bool
+    """Whether a limit stopped the search for a shorter counterexample of random walks."""
 
 @final
 class LivenessReport:
@@ -390,6 +411,10 @@ class Search:
         walks: int,
         length: int,
         seed: int,
+        first: int = 0,
+        guided: bool = False,
+        liveness: list[tuple[int, str] | FormulaQuestion] = ...,
+        max_cache_bytes: int | None = None,
         seconds: float | None = None,
         memory: int | None = None,
         deadlock: bool = False,
@@ -397,7 +422,14 @@ class Search:
         progress: Callable[[dict[str, int]], None] | None = None,
         pause: float = 0.2,
     ) -> Report:
-        """Run random walks from the initial states. Each walk is determined by its number and the seed."""
+        """Run the random walks with the numbers from `first` up to `walks`.
+
+        Args:
+            guided: Draw a strategy for each walk, restart from rare states, and shorten a counterexample.
+                Every tree needs `Rules.describe_next_tree`. Otherwise, steps are chosen uniformly.
+            liveness: The properties that guided walks check, as for `check_liveness`.
+            max_cache_bytes: Stop with "states" once the learned rules take about this much memory.
+        """
     def check_liveness(
         self,
         properties: list[tuple[int, str] | FormulaQuestion],

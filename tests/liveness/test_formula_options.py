@@ -94,9 +94,8 @@ def test_disk_and_checkpoints(model, tmp_path):
     assert (resumed.verdict, resumed.trace) == (expected.verdict, expected.trace)
 
 
-@pytest.mark.parametrize("options", [{"walks": 20}, {"states": 3}])
-def test_an_incomplete_search_leaves_it_unchecked(options):
-    result = explore(claiming(lambda m: eventually(taken(m.cancel))), **options)
+def test_an_incomplete_search_leaves_it_unchecked():
+    result = explore(claiming(lambda m: eventually(taken(m.cancel))), states=3)
     assert (result.verdict, result.unchecked_liveness) == (Verdict.UNDECIDED, ("claim",))
 
 

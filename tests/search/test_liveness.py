@@ -128,7 +128,7 @@ class Counts(Model):
 
 @pytest.mark.slow
 def test_an_incomplete_search_leaves_liveness_unchecked() -> None:
-    for limits in ({"states": 5}, {"states": 5, "engine": "symbolic"}, {"walks": 2, "length": 5}):
+    for limits in ({"states": 5}, {"states": 5, "engine": "symbolic"}):
         result = explore(Counts(), **limits)  # type: ignore[arg-type]
         assert (result.verdict, result.unchecked_liveness) == (Verdict.UNDECIDED, ("ten",))
         assert any("not checked: ten" in warning for warning in result.warnings)

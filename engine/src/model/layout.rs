@@ -209,6 +209,19 @@ impl Layout {
         words == self.words && fields.iter().zip(&self.fields).all(|(old, new)| old.mask == 0 || old == new)
     }
 
+    /// Iterates over the slots that own some of these bits of a word, with their fields.
+    #[inline]
+    pub fn slots_in(&self, word: usize, mut bits: u64) -> impl Iterator<Item = (u32, Field)> {
+        std::iter::from_fn(move || {
+            (bits != 0).then(|| {
+                let slot = self.owners[word][bits.trailing_zeros() as usize];
+                let field = self.fields[slot as usize];
+                bits &= !(field.mask << field.shift);
+                (slot, field)
+            })
+        })
+    }
+
     pub fn leaf_count(&self) -> usize {
         self.words.div_ceil(LEAF_WORDS)
     }

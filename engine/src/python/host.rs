@@ -103,7 +103,9 @@ impl Host for PythonHost<'_> {
                 ("frontier", progress.frontier),
                 ("bytes", progress.bytes),
             ];
-            let filled = entries.iter().try_for_each(|(name, number)| numbers.set_item(name, number));
+            let walks = progress.walks.map(|count| ("walks", count));
+            let filled =
+                entries.iter().chain(&walks).try_for_each(|(name, number)| numbers.set_item(name, number));
             filled
                 .and_then(|()| callback.call1(py, (numbers,)))
                 .map(drop)

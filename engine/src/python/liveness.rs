@@ -11,7 +11,7 @@ use crate::model::liveness::{
     self, AcceptedRun, Alphabet, Automaton, Counterexample, Factors, Fairness, Labels, Product, Property,
     StateGraph, StuckStates, Transition,
 };
-use crate::model::search::{SearchError, SearchOptions, build_state_graph};
+use crate::model::search::{LivenessProperty, SearchError, SearchOptions, build_state_graph};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
 use crate::util::memory::can_map;
@@ -103,6 +103,15 @@ fn parse_property(name: &Bound<'_, PyAny>) -> PyResult<Property> {
 }
 
 impl Question {
+    pub fn into_walk_property(self) -> LivenessProperty {
+        match self {
+            Question::Fixed(tree, kind) => LivenessProperty::Fixed { tree, kind },
+            Question::Formula(FormulaQuestion { violations, predicates, .. }) => {
+                LivenessProperty::Formula { automaton: to_automaton(&violations), predicates }
+            }
+        }
+    }
+
     /// Returns the trees whose labels it needs.
     fn trees(&self) -> Vec<u32> {
         match self {

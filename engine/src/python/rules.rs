@@ -6,7 +6,8 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use pyo3::exceptions::{PyException, PyValueError};
 use pyo3::prelude::*;
 
-use crate::model::rules::{Leaf, Observation, Operator, Outcome, RuleSet, TreeKind, View};
+use crate::model::liveness::Fairness;
+use crate::model::rules::{Leaf, Observation, Operator, Outcome, RuleSet, Signature, TreeKind, View};
 use crate::model::symmetry::{SwapImages, Symmetry};
 
 pyo3::create_exception!(_engine, Contradiction, PyException, "A run contradicts a recorded footprint.");
@@ -80,6 +81,19 @@ impl Rules {
         check("slot", slot, rules.slots.len())?;
         rules.grow_slot(slot, size);
         Ok(())
+    }
+
+    fn describe_next_tree(
+        &self,
+        method: u32,
+        nodes: Vec<u32>,
+        is_fault: bool,
+        fairness: u32,
+        propositions: Vec<(u64, u64)>,
+    ) {
+        let node = |position: usize| nodes.get(position).copied().unwrap_or(0);
+        let signature = Signature { method, actor: node(0), peer: node(1), is_fault };
+        self.write().descriptions.push(signature, Fairness::from_number(fairness), &propositions);
     }
 
     fn add_group(&self) -> u32 {

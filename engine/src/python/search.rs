@@ -43,6 +43,10 @@ pub struct Report {
     stored: Vec<u64>,
     previous_seconds: f64,
     journal_error: Option<String>,
+    walks: u64,
+    is_estimate: bool,
+    liveness: Option<(usize, Option<usize>)>,
+    is_unshortened: bool,
 }
 
 pub fn step_to_tuple(step: search::TraceStep) -> StepTuple {
@@ -75,6 +79,10 @@ impl Report {
             stored: report.stored,
             previous_seconds: report.previous_elapsed.as_secs_f64(),
             journal_error: None,
+            walks: report.walks.count,
+            is_estimate: report.walks.is_estimate,
+            liveness: report.walks.liveness.map(|violation| (violation.property, violation.stem)),
+            is_unshortened: report.walks.is_unshortened,
         }
     }
 }
@@ -278,15 +286,20 @@ impl Search {
         })
     }
 
-    #[pyo3(signature = (*, walks, length, seed, seconds = None, memory = None, deadlock = false,
+    #[pyo3(signature = (*, walks, length, seed, first = 0, guided = false, liveness = Vec::new(),
+                        max_cache_bytes = None, seconds = None, memory = None, deadlock = false,
                         pool = None, progress = None, pause = 0.2))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn walks(
         &self,
         py: Python<'_>,
         walks: u64,
-        length: u64,
+        length: usize,
         seed: u64,
+        first: u64,
+        guided: bool,
+        liveness: Vec<liveness::Question>,
+        max_cache_bytes: Option<u64>,
         seconds: Option<f64>,
         memory: Option<u64>,
         deadlock: bool,
@@ -300,12 +313,13 @@ impl Search {
             ..SearchOptions::default()
         };
         self.search(py, options, (progress, pause), |session, _| {
-            let walks = RandomWalks { initial: self.initial.clone(), count: walks, length, seed };
-            let mut distributed = pool.map(|pool| DistributedWalks::new(make_transport(pool)));
-            let report = walks.run(session, |session, batch, report| match &mut distributed {
-                Some(distributed) => distributed.run_batch(session, &walks, batch, report),
-                None => walks.run_walkers(session, walks.batch_members(batch), report),
-            });
+            let liveness = liveness.into_iter().map(liveness::Question::into_walk_property).collect();
+            let initial = self.initial.clone();
+            let random_walks =
+                RandomWalks { initial, length, seed, is_guided: guided, liveness, ..RandomWalks::default() };
+            let cluster = pool.map(|pool| DistributedWalks::new(make_transport(pool)));
+            let report =
+                random_walks.run(session, first..walks, max_cache_bytes.unwrap_or(u64::MAX), cluster);
             Ok((None, report?))
         })
     }

@@ -9,5 +9,6 @@ pub mod hashing;
 pub mod large_pages;
 pub mod memory;
 pub mod minimization;
+pub mod random;
 pub mod records;
 pub mod varint;

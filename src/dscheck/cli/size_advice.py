@@ -1,4 +1,4 @@
-"""Advice on a model's default size: it may be too large to finish, or too small to show some bugs."""
+"""Advice on a model's size: it may be too large to finish, or too small to show some bugs."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from dscheck.common.text import Line
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
+    from dscheck.checker.search.result import Result
 
 FEASIBLE: Final = {
     "dscheck.models.consensus.raft.Raft": {
@@ -55,6 +56,23 @@ def advise_larger_sizes(model: type[Model], params: Mapping[str, Any], reference
     for flags, names in mutants_by_flags.items():
         command = f"dscheck explore {shlex.quote(reference)} {flags}"
         yield Line("note", f"  next      to rule out a bug like {join_with_and(names)}: {command}")
+
+
+def advise_walks(result: Result, model: type[Model], arguments: Mapping[str, Any]) -> Iterator[Line]:
+    """If a limit has stopped an exhaustive search, suggest random walks with the same model and checks."""
+    if result.stop not in ("states", "time", "memory") or result.request.walks or not result.states:
+        return
+    words = [shlex.quote(arguments["model"])]
+    if arguments["mutant"]:
+        words.append(_format_flag("mutant", arguments["mutant"]))
+    defaults = {name: param.default for name, param in model.parameters().items()}
+    if model.caught:
+        defaults.update(model.caught.params)
+    words += (_format_flag(name, value) for name, value in result.params.items() if value != defaults[name])
+    words += (_format_flag("property", name) for name in result.request.selected or ())
+    if arguments["deadlock"] is not None:
+        words.append(_format_flag("deadlock", arguments["deadlock"]))
+    yield Line("note", f"  next      to look deeper: dscheck explore {' '.join(words)} --walks --time 1m")
 
 
 def _format_flag(name: str, value: object) -> str:

@@ -18,7 +18,7 @@ pub use bitmap_index::{BitmapIndex, EnabledSteps, IndexCache};
 pub use direct::DirectRequest;
 pub use properties::PropertyBits;
 pub use recent_roots::RecentRoots;
-pub use step::{Branch, MissingUpdate, Step, StepCounts, Successor, Target, edit_few_words};
+pub use step::{Branch, MissingUpdate, Step, StepCounts, Successor, Target, edit_few_words, edit_words};
 pub use tree_set::{TreeSet, members};
 pub use triggers::Triggers;
 pub use valid_steps::StepEffects;
@@ -251,6 +251,12 @@ impl Expander {
                 }
             }
         }
+    }
+
+    /// Makes a state that is not stored the current one. `move_to` then needs a `reset` first.
+    pub fn move_to_words(&mut self, snapshot: &Snapshot, words: &[u64]) {
+        self.words.copy_from_slice(words);
+        self.mark_stale_trees(snapshot);
     }
 
     /// Marks violated trees stale, for searches that continue after a violation: `Triggers` assumes that all

@@ -151,6 +151,12 @@ impl Expander {
         Ok(if after == before { Target::Same } else { Target::Root(after) })
     }
 
+    /// Computes the words of the successor, without a lookup in the store. The target is `Same` or `New`.
+    pub fn apply_to_words(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<Target, MissingUpdate> {
+        self.compute_words(snapshot, outcome)?;
+        Ok(if self.successor.words == self.words { Target::Same } else { Target::New })
+    }
+
     /// Returns the root of the current state, which must not be flat.
     #[inline]
     pub fn tree_root(&self) -> u64 {
@@ -274,7 +280,7 @@ impl Expander {
 
 /// Applies an outcome's writes and blind updates to the words of a state.
 #[inline]
-fn edit_words(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<(), MissingUpdate> {
+pub fn edit_words(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<(), MissingUpdate> {
     for edit in snapshot.patches.edits_of(outcome) {
         let word = &mut words[edit.word as usize];
         *word = *word & edit.keep | edit.bits;

@@ -5,12 +5,14 @@
 
 use std::ops::Range;
 
+use serde::{Deserialize, Serialize};
+
 use super::graph::{GOAL, Labels, StateGraph};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
 
 /// A transition of an automaton. A letter is a set of propositions, with one bit for each.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Transition {
     /// The propositions that must be true.
     pub required: u64,
@@ -22,6 +24,7 @@ pub struct Transition {
 }
 
 /// An automaton that accepts the runs that violate a formula. State 0 is the initial one.
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Automaton {
     /// The outgoing transitions of each state.
     pub transitions: Vec<Vec<Transition>>,

@@ -9,13 +9,15 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use serde::{Deserialize, Serialize};
+
 use super::graph::{Labels, StateGraph};
 use super::pending::{Formula, NONE, PendingStates};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
 
 /// The fairness assumption of an action.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Fairness {
     /// The action need never be taken.
     None,

@@ -19,16 +19,18 @@ mod vacuity;
 
 pub use automaton::{Alphabet, Automaton, Transition};
 pub use fairness::{Fairness, Lasso};
-pub use graph::{Labels, StateGraph};
+pub use graph::{GOAL, Labels, StateGraph};
 pub use pending::Formula;
 pub use product::{AcceptedRun, Factors, Product};
 pub use stuck::StuckStates;
 pub use vacuity::collect_evidence;
 
+use serde::{Deserialize, Serialize};
+
 use crate::util::budget::{Budget, StopReason};
 
 /// The kind of a liveness property.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Property {
     /// The goal is reachable from every state (AG EF).
     Recoverable,

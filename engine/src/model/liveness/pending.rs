@@ -1,12 +1,14 @@
 //! Breadth-first search of the pending states: those that a violating run can visit after the property is
 //! triggered.
 
+use serde::{Deserialize, Serialize};
+
 use super::graph::{GOAL, Labels, StateGraph, TRIGGER};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
 
 /// The shape of a temporal property.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Formula {
     /// The goal holds at some point.
     Eventually,

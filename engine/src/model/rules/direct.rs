@@ -88,6 +88,8 @@ pub struct DirectTable {
     /// The distinct values of `results`, which many states share.
     #[serde(skip)]
     shared: FastSet<Arc<[u8]>>,
+    #[serde(skip)]
+    pub estimated_bytes: usize,
 }
 
 impl DirectTable {
@@ -104,6 +106,7 @@ impl DirectTable {
 
     /// Adds results of trees that have none in this state yet.
     pub fn add(&mut self, state: &StateKey, results: &[DirectResult]) {
+        self.estimated_bytes += 64 + state.0.len() + 4 * results.len();
         let mut bytes = Vec::with_capacity(128);
         let entry = self.results.entry(state.clone());
         if let Entry::Occupied(known) = &entry {

@@ -123,6 +123,10 @@ impl Default for Forest {
 }
 
 impl Forest {
+    pub fn estimate_bytes(&self) -> usize {
+        40 * self.nodes.len() + 8 * self.children.len()
+    }
+
     pub fn add_tree(&mut self, kind: TreeKind) -> u32 {
         self.nodes.push(Node::Unknown);
         self.trees.push(Tree { kind, root: self.nodes.len() as u32 - 1, footprints: 0 });

@@ -9,11 +9,13 @@
 //! and leaves are results. A *gap* is a branch that no run has taken yet. Python fills the trees; searches
 //! only read them.
 
+mod descriptions;
 mod direct;
 mod forest;
 mod independence;
 mod observation;
 
+pub use descriptions::{Signature, TreeDescriptions};
 pub use direct::{DirectResult, DirectTable, StateKey, StateResults};
 pub use forest::{
     CONTINUATION_BASE, Children, Contradiction, Forest, Gap, Leaf, Node, NodeId, Tree, TreeKind, WalkEnd,
@@ -78,6 +80,7 @@ pub struct RuleSet {
     pub outcomes: Vec<Outcome>,
     pub forest: Forest,
     pub direct: DirectTable,
+    pub descriptions: TreeDescriptions,
     #[serde(skip)]
     pub independence: Independence,
     #[serde(skip)]
@@ -117,6 +120,22 @@ impl RuleSet {
             *current = size;
             self.growth_count += 1;
         }
+    }
+
+    /// Estimates the memory of the rules, together with that of Python's objects for them. It depends only on
+    /// counts, so it is the same on every machine.
+    pub fn estimate_bytes(&self) -> usize {
+        const SLOT_OR_TREE_BYTES: usize = 3000;
+        const VALUE_OR_OUTCOME_BYTES: usize = 500;
+        let values: usize = self.slots.iter().map(|slot| slot.size as usize).sum();
+        let view_entries: usize = self.views.iter().map(|view| view.results.len()).sum();
+        let update_entries: usize = self.operators.iter().map(|operator| operator.table.len()).sum();
+        SLOT_OR_TREE_BYTES * (self.slots.len() + self.forest.trees.len())
+            + VALUE_OR_OUTCOME_BYTES * (values + self.outcomes.len())
+            + 16 * view_entries
+            + 8 * update_entries
+            + self.forest.estimate_bytes()
+            + self.direct.estimated_bytes
     }
 
     pub fn add_group(&mut self) -> u32 {

@@ -236,6 +236,7 @@ impl BreadthFirst {
             levels,
             stored,
             previous_elapsed: self.levels.previous_elapsed,
+            walks: Default::default(),
         }
     }
 

@@ -173,6 +173,27 @@ fn add_elementwise(sums: &mut Vec<u64>, counts: &[u64]) {
     }
 }
 
+/// A violation of liveness that a random walk has found.
+#[derive(Clone, Copy)]
+pub struct LivenessViolation {
+    /// The position of the property among the liveness properties.
+    pub property: usize,
+    /// The number of steps before the cycle. `None` if the goal is unreachable from the last state.
+    pub stem: Option<usize>,
+}
+
+/// The results that only random walks have.
+#[derive(Clone, Default)]
+pub struct WalkReport {
+    pub count: u64,
+    /// Whether the number of states is an estimate.
+    pub is_estimate: bool,
+    /// The violation of the report's trace, if it is one of liveness.
+    pub liveness: Option<LivenessViolation>,
+    /// Whether a limit stopped the shortening of the trace.
+    pub is_unshortened: bool,
+}
+
 #[derive(Clone)]
 pub struct Report {
     pub stop: Termination,
@@ -193,4 +214,5 @@ pub struct Report {
     pub stored: Vec<u64>,
     /// The time that earlier processes spent on the search.
     pub previous_elapsed: Duration,
+    pub walks: WalkReport,
 }

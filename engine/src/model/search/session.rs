@@ -51,6 +51,8 @@ pub struct Progress {
     pub depth: u64,
     pub frontier: u64,
     pub bytes: u64,
+    /// The number of random walks so far; `None` in other searches.
+    pub walks: Option<u64>,
 }
 
 /// The callbacks into Python.
@@ -102,8 +104,11 @@ pub struct Session<'h> {
     pub reached_goals: TreeSet,
     pub progress: Progress,
     /// In a breadth-first search: the number of states up to the end of the current window. Unlike
-    /// `progress`, it is the same for every backend.
+    /// `progress`, it is the same for every backend. In random walks: the states before the current batch.
     pub window_end: u64,
+    /// The numbers of tracked and of direct runs that Python was asked for.
+    pub tracked_queries: u64,
+    pub direct_queries: u64,
     /// The checkpoint journal.
     pub journal: Option<Journal>,
     /// The I/O error that stopped the journal.
@@ -130,6 +135,8 @@ impl<'h> Session<'h> {
             reached_goals: TreeSet::default(),
             progress: Progress::default(),
             window_end: 0,
+            tracked_queries: 0,
+            direct_queries: 0,
             journal: None,
             journal_error: None,
             unreported_error: None,
@@ -227,6 +234,8 @@ impl<'h> Session<'h> {
     fn answer_and_journal(&mut self, mut queries: Queries) -> Result<bool, SearchError> {
         self.plan(&mut queries)?;
         let mut direct = std::mem::take(&mut queries.direct);
+        self.tracked_queries += (queries.misses.len() + queries.abstract_states.len()) as u64;
+        self.direct_queries += (direct.run_count + queries.updates.len()) as u64;
         let queries_record = self
             .journal
             .as_ref()

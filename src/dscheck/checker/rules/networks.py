@@ -102,7 +102,7 @@ class Network(ABC):
 
     @abstractmethod
     def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
-        """Return the distinct matching messages, in no particular order."""
+        """Return the distinct matching messages, in canonical order."""
 
     def find_collection(self, message_filter: MessageFilter) -> Collection | None:
         """Return the collection with one place for each matching message; None if there is none."""
@@ -171,7 +171,8 @@ class UnorderedNetwork(Network):
         return run.size(self._collection_for(message_filter))
 
     def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
-        return [place.key for place in run.member_places(self._collection_for(message_filter))]  # type: ignore[misc]
+        places = self._slots.sort(run.member_places(self._collection_for(message_filter)))
+        return [place.key for place in places]  # type: ignore[misc]
 
     def find_collection(self, message_filter: MessageFilter) -> Collection:
         return self._collection_for(message_filter)
@@ -330,13 +331,14 @@ class FifoNetwork(Network):
         )
 
     def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
-        return [
+        matches = [
             message
             for channel in run.member_places(self._collection("channels"))
             for message in run.view(
                 channel, ("list", message_filter), lambda queue: _distinct_matches(queue, message_filter)
             )
         ]
+        return sorted(matches, key=order)
 
     def delivery(self, message: Message) -> Delivery:
         """Return the delivery of the channel's head. Each channel has one for each handler."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.inheritance import explain_violation
@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.reduction.quotient import Quotient
     from dscheck.checker.search.symbolic.report import SymbolicReport
     from dscheck.checker.search.temporal.liveness import LivenessResult
+    from dscheck.checker.search.walks import WalkSystem
     from dscheck.checker.search.worker_pool import WorkerPool
     from dscheck.checker.traces.finding import Finding
     from dscheck.checker.traces.trace import Trace
@@ -85,7 +86,10 @@ class Exploration:
         workers: int,
         checkpoint: Checkpoint | None,
         pool: WorkerPool | None,
+        earlier_walks: Result | None = None,
     ) -> None:
+        """`earlier_walks` are the random walks to continue, which stopped because their cache was full."""
+        self._earlier_walks = earlier_walks
         self._budget = budget
         self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
         share = 1.0 if request.audit == "none" else 1.0 - AUDIT_TIME_SHARE
@@ -102,7 +106,12 @@ class Exploration:
 
     def _reset_system(self) -> None:
         """Create a system without any footprints."""
-        self._system = System(
+        system_class = System
+        if self._request.walks is not None:
+            from dscheck.checker.search.walks import WalkSystem
+
+            system_class = WalkSystem
+        self._system = system_class(
             self._model,
             properties=self._request.properties,
             seed=self._request.seed,
@@ -133,7 +142,6 @@ class Exploration:
         abstract = (spec.rules, spec, spec.initial) if spec is not None else None
         if self._request.engine != "symbolic":
             system = self._system
-            direct = system.direct if self._request.walks is None else None
             if self._model.declared(VIEW) and self._request.walks is None:
                 from dscheck.checker.rules.reduction.quotient import Quotient
 
@@ -144,7 +152,7 @@ class Exploration:
                 system.initial,
                 workers=self._workers,
                 spec=abstract,
-                direct=direct,
+                direct=system.direct,
                 view=self._quotient,
             )
 
@@ -187,6 +195,12 @@ class Exploration:
             stop = stop or reached.limit
         except KeyboardInterrupt:
             stop = stop or self._budget.resolve_stop("interrupted")
+        if report is None and self._earlier_walks is not None:
+            return replace(self._earlier_walks, stop=stop, seconds=self._budget.elapsed())
+        if isinstance(report, Report) and report.liveness is not None:
+            from dscheck.checker.search.walks import explain_liveness_violation
+
+            liveness, stop = explain_liveness_violation(self._system, report), report.stop
         if report is None:
             cls, params, seconds = type(self._model), self._model.params, self._budget.elapsed()
             return build_empty_result(cls, params, self._request, stop, seconds, self._checkpoint_folder)
@@ -229,15 +243,9 @@ class Exploration:
 
             return SymbolicSearch(self._system, request).run(seconds, request.memory, progress)
         if request.walks is not None:
-            return self._search.walks(
-                walks=request.walks,
-                length=request.length,
-                seed=request.seed,
-                seconds=seconds,
-                memory=request.memory,
-                deadlock=request.deadlock,
-                pool=self._pool,
-                progress=progress,
+            first = 0 if self._earlier_walks is None else self._earlier_walks.walks or 0
+            return cast("WalkSystem", self._system).walk(
+                self._search, request, first, seconds, self._pool, progress
             )
         threshold, can_pause = self._reduction.state_threshold, self._reduction.can_pause
         with storage_options(self._checkpoint, request.disk, self._system) as storage_arguments:
@@ -395,6 +403,18 @@ class Exploration:
             mistakes=(*self._identity_warnings, *self._find_mistakes(report)) if finding is None else (),
         )
         result = replace(result, seconds=result.seconds + self._budget.elapsed())
+        if request.walks is not None and isinstance(report, Report):
+            result = replace(
+                result,
+                walks=report.walks,
+                states_accuracy="estimate" if report.is_estimate else "exact",
+                counts=dict.fromkeys(system.counted),
+                trace_unminimized=is_unminimized or report.is_unshortened,
+            )
+        if self._earlier_walks is not None:
+            from dscheck.checker.search.walks import add_earlier_walks
+
+            result = add_earlier_walks(result, self._earlier_walks)
         return _add_verdict(system, result, self._view_doubt)
 
     def _build_graph(self, report: Report | SymbolicReport) -> StateGraph | None:
@@ -458,9 +478,7 @@ class Exploration:
 
 
 def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, int | None]:
-    """Return the number of states that satisfy each @counted method; None for random walks."""
-    if report.stop == "walks":
-        return dict.fromkeys(system.counted)
+    """Return the number of states that satisfy each @counted method."""
     counts = [*report.counted, *[0] * len(system.counted)]  # the engine omits trailing zeros
     return dict(zip(system.counted, counts, strict=False))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
@@ -110,7 +111,8 @@ def explore(
             is given by name or class.
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
         workers: threads, or processes on a cluster. Default: one per core. Results do not depend on it.
-        walks: take this many random walks instead of searching exhaustively.
+        walks: take this many random walks instead of searching exhaustively. To walk for a given `time`,
+            pass a number that is out of reach, such as ``10**15``.
         length: the maximum number of steps of a random walk.
         seed: the random seed of the walks and of the audit's sample.
         audit: how many recorded runs of the model's methods to repeat, to detect hidden state.
@@ -124,7 +126,7 @@ def explore(
             Default: breadth-first with `depth`, `states`, `coverage` or a @bound.
         symmetry: symmetry reduction over nodes, whose soundness is verified during the search. "auto"
             uses it, if possible, once there are many states; "on" uses it from the start, or raises.
-        direct: whether an exhaustive explicit search runs methods on each state instead of learning
+        direct: whether an explicit search runs methods on each state instead of learning
             their footprints. "auto" does so for the methods whose footprints are rarely reused.
         checkpoint: a folder in which to save progress. The same call in a later process resumes from it.
         checkpoint_interval: seconds between checkpoints. Only a killed process loses the work since then.
@@ -240,20 +242,28 @@ class _Search:
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         """Search with one engine. If an advisory property fails, search again without it.
 
-        A model that applies `is` to values is searched again without direct runs.
+        A model that applies `is` to values is searched again without direct runs. Random walks that have
+        filled their cache go on with an empty one.
         """
         with self._open_checkpoint(model, request) as checkpoint:
             model = checkpoint.model if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
             budget = self._start_budget(request)
+            earlier_walks = None
             while True:
                 current = omit_properties(model, request, failed)
-                exploration = Exploration(model, current, budget, self._threads, checkpoint, self._pool)
+                exploration = Exploration(
+                    model, current, budget, self._threads, checkpoint, self._pool, earlier_walks
+                )
                 result = exploration.run(progress)
                 if exploration.needs_tracked_runs:
                     request = replace(request, direct="off")
                 elif (name := find_failed(model, request, result.finding)) is not None:
-                    failed = [*failed, name]
+                    failed, earlier_walks = [*failed, name], None
+                elif request.walks is not None and result.stop == "states":
+                    earlier_walks = result
+                    del exploration
+                    gc.collect()  # the cache has reference cycles
                 else:
                     return result
                 if checkpoint is not None:

@@ -41,6 +41,8 @@ _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 DEFAULT_INTERVAL_SECONDS: Final = 600.0
+UNLIMITED_WALKS: Final = 10**15
+"""The value of `--walks` without a number."""
 
 # These options are shared with other commands.
 STATES: Final = Option(
@@ -85,9 +87,15 @@ class Request:
     memory: Annotated[int | None, MEMORY] = None
     walks: Annotated[
         int | None,
-        Option("Random walks", "integer", "Simulate N random walks instead of searching exhaustively."),
+        Option(
+            "Random walks",
+            "integer",
+            "Take N random walks instead of searching exhaustively. Without N, walk until --time is up "
+            "or Ctrl-C is pressed.",
+            metavar="[N]",
+        ),
     ] = None
-    length: Annotated[int, Option("Random walks", "integer", "Steps per walk.")] = 100
+    length: Annotated[int, Option("Random walks", "integer", "Maximum steps per walk.")] = 100
     seed: Annotated[int, Option("Random walks", "integer", "Random seed.", minimum=0)] = 0
     audit: Annotated[Audit, AUDIT] = "sample"
     deadlock: Annotated[bool, DEADLOCK] = False

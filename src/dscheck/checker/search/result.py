@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from shlex import quote
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from dscheck._compat import aliases
 from dscheck.checker.notation.marks import declared_in
@@ -57,6 +57,10 @@ class Result(ModelOutcome):
 
     states: int
     """Distinct states found."""
+    states_accuracy: Literal["exact", "estimate", "lower bound"] = "exact"
+    """Random walks store no states, so they count them exactly only up to 65,536."""
+    walks: int | None = None
+    """The number of random walks that were taken; None for other searches."""
     transitions: int | None
     """Transitions between them; None if not counted."""
     depth: int | None
@@ -84,7 +88,7 @@ class Result(ModelOutcome):
     growing: tuple[str, ...]
     """Variables that appear unbounded, if the search stopped at a limit."""
     unchecked_liveness: tuple[str, ...]
-    """Liveness properties that were not checked, because the search stopped early."""
+    """Liveness properties that were not checked on all runs: the search stopped early, or took walks."""
     undecided: Mapping[str, str] = field(default_factory=dict)
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
     untested_durable: tuple[str, ...] = ()
@@ -237,6 +241,8 @@ class Result(ModelOutcome):
             **self._evidence_json(),
             "covered": {
                 "states": self.states,
+                "states_accuracy": self.states_accuracy,
+                "walks": self.walks,
                 "transitions": self.transitions,
                 "depth": self.depth,
                 "levels": list(self.levels),
@@ -358,13 +364,17 @@ def _format_warnings(result: Result) -> Iterator[str]:
         within = _format_range(result)
         yield from (f"the goal {goal} was not reached{within}" for goal in result.unreached)
         if result.never_enabled:
-            yield f"never enabled{within}: {', '.join(result.never_enabled)}"
+            verb = "enabled" if result.walks is None else "taken"
+            yield f"never {verb}{within}: {', '.join(result.never_enabled)}"
         if result.python_calls or result.verdict is Verdict.HOLDS:  # otherwise no property was evaluated
             yield from (f"{name} is vacuous: {reason}" for name, reason in result.vacuous)
         if result.verdict is Verdict.HOLDS and _checks_nothing(result):
             yield "no property was checked: mark one with @always, @sometimes or @eventually"
         yield from result.mistakes
-        if result.unchecked_liveness:
+        if result.unchecked_liveness and result.walks is not None:
+            names = join_first(result.unchecked_liveness)
+            yield f"{names}: a walk violates liveness only if it gets stuck or closes a fair cycle"
+        elif result.unchecked_liveness:
             names = join_first(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
         elif result.undecided_by_depth:
@@ -413,7 +423,7 @@ def _list_decided_liveness(result: Result) -> list[str]:
 def _explain_unchecked(result: Result) -> str:
     if result.merged and result.is_finished:
         return "needs a view that keeps what the steps depend on"
-    return "cannot be checked by random walks" if result.stop == "walks" else "needs a finished search"
+    return "needs a finished search"
 
 
 def _format_scope(result: Result) -> str:
@@ -449,11 +459,21 @@ def _format_partly_checked(result: Result) -> str:
 
 def _format_extent(result: Result) -> str:
     """Describe how much an undecided search covered, and why it stopped."""
-    states = plural(result.states, "state")
-    if result.stop == "walks":
-        walks = plural(result.request.walks or 0, "random walk")
-        return f"{states} on {walks} of up to {plural(result.request.length, 'step')}"
-    return f"{states}, {_format_stop(result)}"
+    extent = _format_states(result)
+    if result.walks is not None:
+        extent += (
+            f" on {plural(result.walks, 'random walk')} of up to {plural(result.request.length, 'step')}"
+        )
+    return extent if result.stop == "walks" else f"{extent}, {_format_stop(result)}"
+
+
+def _format_states(result: Result) -> str:
+    if result.states_accuracy == "exact":
+        return plural(result.states, "state")
+    unit = 10 ** max(len(str(result.states)) - 2, 0)  # two significant digits
+    if result.states_accuracy == "estimate":
+        return f"about {plural(round(result.states / unit) * unit, 'state')}"
+    return f"at least {plural(result.states // unit * unit, 'state')}"
 
 
 def _format_stop(result: Result) -> str:
@@ -551,7 +571,9 @@ def _format_cost(result: Result) -> Iterator[tuple[str, str]]:
     cost = f"{format_duration(result.seconds)}, {plural(result.python_calls, 'Python call')}"
     if is_slow := is_mostly_python(result.python_seconds, result.seconds):
         cost += f" and {format_duration(result.python_seconds)} in Python"
-    if result.nodes is None:
+    if result.walks is not None:
+        yield "cost", cost
+    elif result.nodes is None:
         yield "cost", f"{cost}, {result.bytes_per_state:.1f} bytes per state"
     else:
         yield "cost", f"{cost}, a diagram of {plural(result.nodes, 'node')} for all states"
@@ -561,12 +583,17 @@ def _format_cost(result: Result) -> Iterator[tuple[str, str]]:
 
 def _format_summary(result: Result) -> Iterator[tuple[str, str]]:
     """Yield the statistics as (label, text) rows."""
-    covered = [plural(result.states, "state")]
+    covered = [_format_states(result)]
     if result.transitions is not None:
         covered.append(plural(result.transitions, "transition"))
     if result.stop in ("exhausted", "depth") and result.depth is not None:
         covered.append(f"{plural(result.depth, 'step')} deep")
+    if result.walks is not None:
+        covered.append(f"{plural(result.walks, 'walk')} with seed {result.request.seed}")
     yield "covered", ", ".join(covered)
+    if result.walks and result.finding is None and result.transitions:
+        taken = sorted((count, name) for name, count in result.actions.items() if count)
+        yield "taken", ", ".join(f"{name} {count:,}" for count, name in reversed(taken))
     if result.symmetry is not None:
         yield from _format_symmetry(
             result.symmetry, "including those past the bound" if result.pruned else "of them"
@@ -583,7 +610,9 @@ def _format_summary(result: Result) -> Iterator[tuple[str, str]]:
     beyond = []
     if result.frontier and result.stop != "depth":
         beyond.append(f"{plural(result.frontier, 'state')} not yet expanded")
-    if result.pruned:
+    if result.pruned and result.walks is not None:
+        beyond.append(f"the states past the bound, which walks entered {plural(result.pruned, 'time')}")
+    elif result.pruned:
         beyond.append(f"{plural(result.pruned, 'state')} past the bound")
     if beyond and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
         yield "skipped", f"the successors of {' and '.join(beyond)}"

@@ -31,11 +31,13 @@ _MAX_REPLAY_STATES: Final = 20_000_000
 """Limit of the explicit search for a goal in a replay. A symbolic search may have covered far more."""
 
 
-def explain_liveness(system: System, tree: int, path: Sequence[EngineStep], loop: int | None) -> Finding:
+def explain_liveness(
+    system: System, tree: int, path: Sequence[EngineStep], loop: int | None, *, uses_view: bool = True
+) -> Finding:
     """Explain why a path violates the liveness property `tree`.
 
     The steps after the first `loop` repeat forever. If `loop` is None, the goal is unreachable from the last
-    state.
+    state. `uses_view` is False for a search that ignores the model's @view.
     """
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
@@ -47,7 +49,7 @@ def explain_liveness(system: System, tree: int, path: Sequence[EngineStep], loop
         finding = explain_state(system, instance, next(without_goal, state_at(cycle, 0)))
     if len(cycle) == 1:
         finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
-    if system.model.declared(VIEW):
+    if uses_view and system.model.declared(VIEW):
         finding = replace(finding, reasons=(*finding.reasons, *_describe_view(system, cycle, loop)))
     return finding
 

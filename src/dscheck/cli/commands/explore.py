@@ -12,7 +12,7 @@ from dscheck.checker.notation.model import Model
 from dscheck.checker.search.checkpoint import CheckpointError, require_resumable
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
-from dscheck.checker.search.request import DeferredModel, Request, RunOptions, build_request
+from dscheck.checker.search.request import UNLIMITED_WALKS, DeferredModel, Request, RunOptions, build_request
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import offer_new_search, store_command
@@ -28,7 +28,7 @@ from dscheck.cli.options.models import (
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import DIAGRAMS, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
-from dscheck.cli.size_advice import advise_larger_sizes, warn_if_too_large
+from dscheck.cli.size_advice import advise_larger_sizes, advise_walks, warn_if_too_large
 from dscheck.common.options import OptionError
 
 _outputs = Outputs(
@@ -41,7 +41,7 @@ _outputs = Outputs(
 
 @click.command(cls=ModelCommand, no_args_is_help=True)
 @model_arguments("Checks")
-@model_request_options(Request)
+@model_request_options(Request, walks={"is_flag": False, "flag_value": UNLIMITED_WALKS})
 @_outputs
 @request_options(RunOptions)
 @progress_option
@@ -69,6 +69,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     if result and result.stop == "exhausted":
         show(advise_larger_sizes(model, params, ctx.params["model"]), err=_outputs.uses_stdout(output_files))
+    show(advise_walks(result, model, ctx.params), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)
 

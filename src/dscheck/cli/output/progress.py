@@ -102,7 +102,13 @@ def _measure_stderr() -> int:
 def format_search_progress(counters: Mapping[str, float]) -> str:
     seconds = max(counters["seconds"], 1e-9)
     parts = []
-    if "states" in counters:
+    if "walks" in counters:
+        parts += [
+            f"{_abbreviate(counters['walks'])} walks",
+            f"{_abbreviate(counters['transitions'])} steps",
+            f"{_abbreviate(counters['transitions'] / seconds)}/s",
+        ]
+    elif "states" in counters:
         parts += [
             f"depth {counters['depth']:.0f}",
             f"{_abbreviate(counters['states'])} states",
@@ -112,7 +118,7 @@ def format_search_progress(counters: Mapping[str, float]) -> str:
     if "nodes" in counters:
         parts.append(f"{_abbreviate(counters['nodes'])} MDD nodes")
     parts.append(f"{counters['python_calls']:,.0f} Python calls")
-    if "bytes" in counters:
+    if "bytes" in counters and "walks" not in counters:
         parts.append(format_size(counters["bytes"]))
     parts.append(format_duration(seconds))
     if slowest := getattr(counters, "slowest", ""):

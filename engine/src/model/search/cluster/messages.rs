@@ -1,19 +1,19 @@
 //! The messages between the coordinator and the workers.
 
-use std::ops::Range;
 use std::sync::{Arc, RwLock};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::archive::{EncodedSegment, SegmentRange};
+use super::walks::WalkCommand;
 use crate::model::expand::TreeSet;
 use crate::model::layout::Layout;
 use crate::model::rules::RuleSet;
 use crate::model::search::block::BlockMode;
 use crate::model::search::refinement::PackedRefinement;
 use crate::model::search::report::Tally;
-use crate::model::search::{RandomWalks, SearchError, Session};
+use crate::model::search::{SearchError, Session};
 use crate::model::store::PackedStates;
 
 /// A message serialised with postcard.
@@ -57,7 +57,7 @@ pub enum Command {
     /// Load stored states, so that the next exchange sends them to their new owners.
     Redistribute(SegmentRange),
     /// Run some batches of random walks, and reply with a `BatchResult` for each.
-    Walk(RandomWalks, Range<u64>),
+    Walk(Box<WalkCommand>),
 }
 
 /// The progress on a frontier slice.

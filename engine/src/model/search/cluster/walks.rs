@@ -1,61 +1,58 @@
 //! Distributed random walks.
 //!
-//! Workers run batches of walks ahead of the coordinator, as far as the known rules allow. The coordinator
-//! reruns each walk that meets a query, a goal or a finding, in batch order, and counts the states of all
-//! walks. The result is therefore that of a local run.
+//! Workers run batches of walks ahead of the coordinator, as far as the known footprints allow. They *defer*
+//! each walk that meets a query, a goal or a violation, and the coordinator runs it again, in batch order.
+//! Python thus gets the same queries as in a local run, and the result is the same.
 
 use std::collections::VecDeque;
+use std::mem::take;
 
 use serde::{Deserialize, Serialize};
 
 use super::messages::Command;
 use super::pool::{Transport, WorkerPool};
-use crate::model::search::report::{Report, Tally};
 use crate::model::search::task::Task;
-use crate::model::search::{RandomWalks, SearchError, Session};
-use crate::model::store::PackedStates;
-use crate::util::budget::StopReason;
+use crate::model::search::walks::{Batch, RandomWalks, Summary};
+use crate::model::search::{SearchError, Session};
 
 /// A worker's result for one batch of walks.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct BatchResult {
-    /// The walks that the worker left unfinished.
     deferred: Vec<u64>,
-    /// The counts of the finished walks.
-    tally: Tally,
-    depth: i64,
-    states: PackedStates,
+    /// The counts of the other walks.
+    summary: Summary,
 }
 
-/// Runs one batch on a worker.
-pub fn run_batch_on_worker(
-    session: &mut Session,
-    walks: &RandomWalks,
-    batch: u64,
-) -> Result<BatchResult, SearchError> {
-    session.clear();
-    let mut walkers = walks.create_walkers(session, walks.batch_members(batch));
-    let (mut deferred, mut tally, mut depth) = (Vec::new(), Tally::default(), -1);
-    while !walkers.is_empty() {
-        depth += 1;
-        walkers.iter_mut().for_each(|walker| walker.is_at_length_limit = depth as u64 == walks.length);
-        session.run_round(&mut walkers)?;
-        walkers.retain_mut(|walker| {
-            let has_goal = walker.goals.drain(..).any(|goal| !session.reached_goals.contains(goal));
-            if has_goal || walker.has_finding() || walker.is_pending() {
-                deferred.push(walker.number);
-                return false;
+/// The batches for one worker.
+#[derive(Serialize, Deserialize)]
+pub struct WalkCommand {
+    walks: RandomWalks,
+    batches: Vec<Batch>,
+    /// The level of the coordinator's `StateCounter`. Fingerprints below it need not be sent.
+    level: u32,
+}
+
+impl WalkCommand {
+    /// Runs the batches on a worker.
+    pub fn execute(self, session: &mut Session) -> Result<Vec<BatchResult>, SearchError> {
+        let mut results = Vec::new();
+        for batch in self.batches {
+            let mut walkers = self.walks.create_walkers(batch.collect());
+            session.run_round(&mut walkers)?;
+            let mut result = BatchResult::default();
+            result.summary.states.level = self.level;
+            for walker in walkers {
+                let has_goal = walker.goals.iter().any(|&goal| !session.reached_goals.contains(goal));
+                if has_goal || walker.has_finding() || walker.is_pending() {
+                    result.deferred.push(walker.plan.number);
+                } else {
+                    walker.add_to(&mut result.summary);
+                }
             }
-            if walker.has_ended {
-                tally.add(&walker.tally)
-            } else {
-                walker.commit_step(session)
-            }
-            !walker.has_ended
-        });
+            results.push(result);
+        }
+        Ok(results)
     }
-    deferred.sort_unstable();
-    Ok(BatchResult { deferred, tally, depth, states: session.space.pack_all() })
 }
 
 /// The coordinator's side of distributed walks.
@@ -70,53 +67,46 @@ impl DistributedWalks {
         DistributedWalks { pool: WorkerPool::new(transport), prefetched: VecDeque::new() }
     }
 
-    /// Adds the next batch to the report.
-    pub fn run_batch(
+    /// Adds the first of a generation's remaining batches to the summary, and returns its deferred walks.
+    pub fn run_next(
         &mut self,
-        session: &mut Session,
+        session: &Session,
         walks: &RandomWalks,
-        batch: u64,
-        report: &mut Report,
-    ) -> Result<(), SearchError> {
+        batches: &[Batch],
+        summary: &mut Summary,
+    ) -> Result<Vec<u64>, SearchError> {
         let result = loop {
             if let Some(result) = self.prefetched.pop_front() {
                 break result;
             }
-            let attempt = self.prefetch(session, walks, batch);
+            let attempt = self.prefetch(session, walks, batches, summary.states.level);
             self.prefetched.extend(self.pool.handle_loss(attempt)?.into_iter().flatten().flatten());
         };
         self.pool.is_up_to_date &= result.deferred.is_empty();
-        let saved = (report.clone(), session.reached_goals.clone());
-        walks.run_walkers(session, result.deferred, report)?;
-        if report.finding.is_some() {
-            // The other walks count only up to the step of the finding, so rerun the whole batch.
-            let mut rerun;
-            (rerun, session.reached_goals) = saved;
-            session.reset_expanders();
-            walks.run_walkers(session, walks.batch_members(batch), &mut rerun)?;
-            *report = rerun;
-            return Ok(());
-        }
-        if !session.has_room_for(result.states.len()) {
-            return Err(StopReason::Memory.into());
-        }
-        session.space.insert_packed(&result.states);
-        report.tally.add(&result.tally);
-        report.depth = report.depth.max(result.depth);
-        Ok(())
+        summary.merge(result.summary);
+        Ok(result.deferred)
     }
 
     fn prefetch(
         &mut self,
         session: &Session,
         walks: &RandomWalks,
-        first: u64,
+        batches: &[Batch],
+        level: u32,
     ) -> Result<Vec<Vec<BatchResult>>, SearchError> {
         self.pool.ensure_started()?;
-        let steps = (walks.batch_members(first).count() as u64).saturating_mul(walks.length);
+        let steps = (batches[0].end - batches[0].start).saturating_mul(walks.length as u64);
         let max_batches = self.pool.states_per_worker.div_ceil(steps) * self.pool.size as u64;
-        // Ramp up slowly: at first every walk has queries, so running far ahead would be wasted.
-        let part = self.pool.split(first..walks.batch_count().min(first + max_batches.min(first + 1)));
-        self.pool.send(session, |worker| Command::Walk(walks.clone(), part(worker)))
+        let part_of = self.pool.split(0..max_batches.min(batches.len() as u64));
+        // Workers get no direct results. A footprint may replace one before the batch is due, and then causes
+        // other queries.
+        let write_rules = || session.space.rules.write().expect("rules are not poisoned");
+        let direct = take(&mut write_rules().direct);
+        let replies = self.pool.send(session, |worker| {
+            let batches = part_of(worker).map(|position| batches[position as usize].clone()).collect();
+            Command::Walk(Box::new(WalkCommand { walks: walks.clone(), batches, level }))
+        });
+        write_rules().direct = direct;
+        replies
     }
 }

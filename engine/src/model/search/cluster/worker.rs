@@ -6,7 +6,6 @@ use std::sync::Arc;
 use super::archive::{EncodedSegment, SEGMENT_STATES};
 use super::frontier_slice::FrontierSlice;
 use super::messages::{Command, Message, WorkerOutput, WorkerSetup, decode, encode};
-use super::walks::run_batch_on_worker;
 use crate::model::expand::Miss;
 use crate::model::search::{Host, ModelRole, Progress, SearchError, SearchOptions, Session, StateSpace};
 use crate::model::store::{MAX_STATES, PackedStates, Partitioner};
@@ -63,11 +62,7 @@ impl Worker {
                 self.to_redistribute = states.unpack(&mut session.space)?.0;
                 encode(&())
             }
-            Command::Walk(walks, batches) => encode(
-                &batches
-                    .map(|batch| run_batch_on_worker(session, &walks, batch))
-                    .collect::<Result<Vec<_>, _>>()?,
-            ),
+            Command::Walk(command) => encode(&command.execute(session)?),
         })
     }
 

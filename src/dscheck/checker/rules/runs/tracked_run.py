@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.run import Disabled, Loop, Place
-from dscheck.checker.notation.values import format_value, key, order
+from dscheck.checker.notation.values import format_value, key
 from dscheck.checker.rules.runs.slot_run import SlotRun
 from dscheck.checker.rules.slot import Observe, State, pad_state
 from dscheck.common.errors import ControlFlow, ModelError
@@ -99,7 +99,7 @@ class TrackedRun(SlotRun):
         return self._network.count(self, message_filter)
 
     def list_in_flight(self, message_filter: MessageFilter) -> Iterator[Message]:
-        yield from sorted(self._network.select(self, message_filter), key=order)
+        yield from self._network.select(self, message_filter)
 
     def copies_in_flight(self, message: Message) -> list[Message]:
         """Return a message that is in flight, once for each copy."""

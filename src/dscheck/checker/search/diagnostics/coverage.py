@@ -111,16 +111,21 @@ def measure_coverage(
 ) -> Coverage:
     """Collect the coverage. Random walks store no states (`search` is None), so they cover only actions."""
     taken = count_actions(system, report.taken)
-    enabled = count_actions(system, report.enabled)
-    actions = (ActionCoverage(name, enabled[name] if search else None, taken[name]) for name in taken)
     if search is None:
-        return Coverage(tuple(actions), {}, {})
+        return cover_actions(taken)
     from dscheck.checker.traces.from_engine import build_trace
 
+    enabled = count_actions(system, report.enabled)
+    actions = (ActionCoverage(name, enabled[name], taken[name]) for name in taken)
     nearest = {
         goal.name: build_trace(system, search.path(goal.state)) for goal in goals if goal.state is not None
     }
     return Coverage(tuple(actions), _format_values(system, search.values()), nearest)
+
+
+def cover_actions(taken: Mapping[str, int | None]) -> Coverage:
+    """Return a coverage that has only the number of times that each action was taken."""
+    return Coverage(tuple(ActionCoverage(name, None, count) for name, count in taken.items()), {}, {})
 
 
 def _format_values(system: System, slot_values: list[list[int]]) -> dict[str, tuple[str, ...]]:

@@ -1,0 +1,1 @@
+"""Random walks on the mutants of the catalogue, at larger sizes."""

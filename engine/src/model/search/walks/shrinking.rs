@@ -1,0 +1,224 @@
+//! The search for a shorter counterexample.
+//!
+//! Each attempt is a walk whose script is the best counterexample with some steps removed. It is checked like
+//! any other walk, so the result is always a real counterexample, though perhaps to another property. The
+//! effort is limited by counts and not by time, so the result is deterministic.
+
+use super::scheduler::Scheduler;
+use super::simulation::RandomWalks;
+use super::walker::{Choice, Counterexample, Path, Violation, WalkPlan, Walker};
+use crate::model::rules::Signature;
+use crate::model::search::report::{FindingKind, LivenessViolation};
+use crate::model::search::session::{SearchError, Session};
+use crate::util::random::Random;
+
+/// The most work for one pass of removals, for all random attempts, and for all large searches for a goal. The
+/// unit is a state that the engine evaluates; a million are roughly a second.
+const REMOVAL_WORK: u64 = 3_000_000;
+const RANDOM_WORK: u64 = 1_000_000;
+const GOAL_SEARCH_WORK: u64 = 2_000_000;
+/// The work of a tracked and of a direct run in Python.
+const TRACKED_RUN_WORK: u64 = 100;
+const DIRECT_RUN_WORK: u64 = 5;
+
+/// Random attempts run in batches. They end after `MAX_IDLE_BATCHES` in a row without success.
+const BATCH_WALKS: usize = 64;
+const MAX_IDLE_BATCHES: usize = 32;
+
+/// The values of `WalkPlan::goal_search_states`: for most attempts, and for the last ones.
+const SMALL_GOAL_SEARCH: usize = 64;
+const LARGE_GOAL_SEARCHES: [usize; 2] = [4_000, 100_000];
+
+/// Replaces a counterexample by shorter ones. If a limit stops that, `best` is the shortest so far.
+pub fn shrink(
+    walks: &RandomWalks,
+    session: &mut Session,
+    best: &mut Counterexample,
+) -> Result<(), SearchError> {
+    let random = Random::new(walks.seed, u64::MAX);
+    let mut shrinker = Shrinker {
+        walks,
+        session,
+        best,
+        random,
+        goal_search_states: SMALL_GOAL_SEARCH,
+        evaluated_states: 0,
+        max_work: 0,
+    };
+    shrinker.allow_work(REMOVAL_WORK);
+    shrinker.remove_steps()?;
+    shrinker.allow_work(RANDOM_WORK);
+    shrinker.try_random_walks()?;
+    // The earlier a state, the more states follow it, which must all be searched for the goal.
+    shrinker.allow_work(GOAL_SEARCH_WORK);
+    for states in LARGE_GOAL_SEARCHES {
+        if shrinker.is_about_unreachable_goal() {
+            shrinker.goal_search_states = states;
+            shrinker.remove_ranges(1)?;
+        }
+    }
+    Ok(())
+}
+
+impl Counterexample {
+    /// Returns a key by which better counterexamples come first. As in an exhaustive search, violations of safety
+    /// come before those of liveness.
+    pub fn rank(&self) -> (bool, usize) {
+        (matches!(self.violation, Violation::Liveness(_)), self.path.choices.len())
+    }
+
+    fn is_exception(&self) -> bool {
+        matches!(&self.violation, Violation::Safety(finding) if finding.kind == FindingKind::Raised)
+    }
+}
+
+struct Shrinker<'a, 'h> {
+    walks: &'a RandomWalks,
+    session: &'a mut Session<'h>,
+    best: &'a mut Counterexample,
+    random: Random,
+    goal_search_states: usize,
+    evaluated_states: u64,
+    /// The value of `work` at which the current phase ends.
+    max_work: u64,
+}
+
+impl Shrinker<'_, '_> {
+    fn work(&self) -> u64 {
+        self.evaluated_states
+            + TRACKED_RUN_WORK * self.session.tracked_queries
+            + DIRECT_RUN_WORK * self.session.direct_queries
+    }
+
+    fn allow_work(&mut self, amount: u64) {
+        self.max_work = self.work() + amount;
+    }
+
+    fn can_work(&self) -> bool {
+        self.work() < self.max_work
+    }
+
+    fn length(&self) -> usize {
+        self.best.path.choices.len()
+    }
+
+    fn is_about_liveness(&self) -> bool {
+        matches!(self.best.violation, Violation::Liveness(_))
+    }
+
+    fn is_about_unreachable_goal(&self) -> bool {
+        matches!(self.best.violation, Violation::Liveness(LivenessViolation { stem: None, .. }))
+    }
+
+    fn plan(&self, script: Path, scheduler: Option<Scheduler>) -> WalkPlan {
+        WalkPlan {
+            number: 0,
+            script,
+            scheduler,
+            length: self.length().saturating_sub(1),
+            checks_liveness: self.is_about_liveness(),
+            goal_search_states: if self.is_about_unreachable_goal() { self.goal_search_states } else { 0 },
+        }
+    }
+
+    /// Runs walks, and returns whether one has improved the counterexample.
+    fn attempt(&mut self, plans: Vec<WalkPlan>) -> Result<bool, SearchError> {
+        let mut walkers: Vec<Walker> = plans.into_iter().map(|plan| Walker::new(self.walks, plan)).collect();
+        self.session.run_to_completion(&mut walkers)?;
+        let mut has_improved = false;
+        for walker in walkers {
+            self.evaluated_states += walker.evaluated_states;
+            let Some(found) = walker.counterexample else { continue };
+            // An exception gives another verdict than a violation, so neither replaces the other.
+            if found.rank() < self.best.rank() && found.is_exception() == self.best.is_exception() {
+                (*self.best, has_improved) = (found, true);
+            }
+        }
+        Ok(has_improved)
+    }
+
+    /// Tries a script, if it is shorter than the counterexample and there is work left.
+    fn try_script(&mut self, script: Path) -> Result<bool, SearchError> {
+        if script.choices.len() >= self.length() || !self.can_work() {
+            return Ok(false);
+        }
+        self.attempt(vec![self.plan(script, None)])
+    }
+
+    /// Removes steps until no removal keeps a violation (delta debugging).
+    fn remove_steps(&mut self) -> Result<(), SearchError> {
+        loop {
+            let rank = self.best.rank();
+            self.remove_groups(|signature| signature.method)?;
+            self.remove_groups(|signature| signature.actor)?;
+            let mut size = self.length().next_power_of_two();
+            while size > 1 {
+                size /= 2;
+                self.remove_ranges(size)?;
+            }
+            if self.best.rank() == rank {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Tries to remove all steps with the same key, for each key.
+    fn remove_groups(&mut self, key: fn(Signature) -> u32) -> Result<(), SearchError> {
+        let key_of = |session: &Session, choice: &Choice| {
+            key(session.space.read_rules().descriptions.signature(choice.tree))
+        };
+        let mut keys: Vec<u32> =
+            self.best.path.choices.iter().map(|choice| key_of(self.session, choice)).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        for removed in keys {
+            let mut script = self.best.path.clone();
+            script.choices.retain(|choice| key_of(self.session, choice) != removed);
+            self.try_script(script)?;
+        }
+        Ok(())
+    }
+
+    /// Tries to remove each block of `size` steps, from the last to the first.
+    fn remove_ranges(&mut self, size: usize) -> Result<(), SearchError> {
+        let mut end = self.length();
+        while end > 0 && self.can_work() {
+            let (mut script, start) = (self.best.path.clone(), end.saturating_sub(size));
+            script.choices.drain(start..end);
+            self.try_script(script)?;
+            end = start.min(self.length());
+        }
+        Ok(())
+    }
+
+    /// Looks for a shorter counterexample that is not a subsequence of this one.
+    fn try_random_walks(&mut self) -> Result<(), SearchError> {
+        let mut idle_batches = 0;
+        while idle_batches < MAX_IDLE_BATCHES && self.can_work() && self.length() > 0 {
+            let plans = (0..BATCH_WALKS).map(|_| self.draw_plan()).collect();
+            idle_batches += 1;
+            if self.attempt(plans)? {
+                idle_batches = 0;
+                self.remove_steps()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a shorter walk: a new one, or one that starts with a part of the counterexample.
+    fn draw_plan(&mut self) -> WalkPlan {
+        let (mut script, length) = (self.best.path.clone(), self.length());
+        let mut random = Random::new(self.random.bits(), 0);
+        match random.below(4) {
+            0 => script = Path { initial: random.below(self.walks.initial.len()), choices: Vec::new() },
+            1 => script.choices.truncate(random.below(length)),
+            2 => script.choices.retain(|_| random.below(length) >= 3),
+            _ => {
+                let moved = script.choices.remove(random.below(length));
+                script.choices.insert(random.below(length), moved);
+                script.choices.retain(|_| !random.one_in(length));
+            }
+        }
+        self.plan(script, Some(Scheduler::draw(random, length, self.is_about_liveness())))
+    }
+}

@@ -1,0 +1,344 @@
+//! Liveness checking on the states of one walk.
+//!
+//! The subgraph has these states with all their steps. A step that leaves it leads to one unexpanded state,
+//! of which the liveness checks assume nothing. So fairness is decided exactly, and each counterexample in the
+//! subgraph is one of the model.
+//!
+//! A goal is unreachable only if all states that follow are known. So if the walk ends without the goal of a
+//! `Recoverable` property, a limited search from its last state adds states until it finds that goal.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use serde::{Deserialize, Serialize};
+
+use super::walker::{Blocked, Choice, Counterexample, Path, Violation, apply, evaluate, list_choices};
+use crate::model::expand::{Expander, Snapshot, Target, TreeResult};
+use crate::model::liveness::{
+    self, Alphabet, Automaton, Factors, GOAL, Labels, Product, Property, StateGraph, StuckStates,
+};
+use crate::model::rules::{Leaf, TreeDescriptions};
+use crate::model::search::report::LivenessViolation;
+use crate::model::search::task::{Context, Queries};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::components::FilteredGraph;
+use crate::util::hashing::FastMap;
+
+#[derive(Clone, Serialize, Deserialize)]
+pub enum LivenessProperty {
+    Fixed {
+        tree: u32,
+        kind: Property,
+    },
+    /// The automaton of a formula's violations, and the proposition and the tree of each state predicate.
+    Formula {
+        automaton: Automaton,
+        predicates: Vec<(u64, u32)>,
+    },
+}
+
+impl LivenessProperty {
+    /// Returns false if a run that stays in the current state forever satisfies the property.
+    pub fn may_fail_by_staying(&self, expander: &Expander) -> bool {
+        match *self {
+            LivenessProperty::Fixed { kind: Property::Recoverable, .. } => false,
+            LivenessProperty::Fixed { tree, .. } => label_of(expander, tree) & GOAL == 0,
+            LivenessProperty::Formula { .. } => true,
+        }
+    }
+
+    /// Returns the tree of a `Recoverable` property, unless its goal holds in the current state.
+    pub fn unmet_goal(&self, expander: &Expander) -> Option<u32> {
+        let LivenessProperty::Fixed { tree, kind: Property::Recoverable } = *self else { return None };
+        (label_of(expander, tree) & GOAL == 0).then_some(tree)
+    }
+
+    /// Appends the labels of its trees in the current state.
+    fn add_labels(&self, expander: &Expander, labels: &mut Vec<u32>) {
+        match self {
+            LivenessProperty::Fixed { tree, .. } => labels.push(label_of(expander, *tree)),
+            LivenessProperty::Formula { predicates, .. } => {
+                labels.extend(predicates.iter().map(|&(_, tree)| label_of(expander, tree)));
+            }
+        }
+    }
+}
+
+fn label_of(expander: &Expander, tree: u32) -> u32 {
+    match expander.result(tree) {
+        TreeResult::Leaf(Leaf::Outcome(label)) => label,
+        _ => 0,
+    }
+}
+
+#[derive(Default)]
+struct Node {
+    words: Arc<[u64]>,
+    is_expanded: bool,
+    /// Whether the search for goals has reached it.
+    is_reached: bool,
+    labels: Vec<u32>,
+    /// Each step that changes the state, with its target.
+    steps: Vec<(Choice, u32)>,
+}
+
+/// The node for all states outside the subgraph, and the node of the walk's initial state.
+const OUTSIDE: u32 = 0;
+const INITIAL: u32 = 1;
+
+#[derive(Default)]
+pub struct Subgraph {
+    /// The number of the initial state among those of the model.
+    initial: usize,
+    may_be_lasso: bool,
+    nodes: Vec<Node>,
+    numbers: FastMap<Arc<[u64]>, u32>,
+    /// The states of the walk, until they are queued.
+    walk: Vec<u32>,
+    /// The states to expand next.
+    queue: Vec<u32>,
+    /// The search for goals: the trees of those not yet found, its stack, and the most nodes that it may use.
+    unmet_goals: Vec<u32>,
+    stack: Vec<u32>,
+    max_nodes: usize,
+}
+
+impl Subgraph {
+    pub fn new(initial: usize, states: &[Vec<u64>], may_be_lasso: bool) -> Subgraph {
+        let nodes = vec![Node::default()];
+        let mut subgraph = Subgraph { initial, may_be_lasso, nodes, ..Subgraph::default() };
+        for words in states {
+            subgraph.intern(words);
+        }
+        subgraph.walk = (INITIAL..subgraph.nodes.len() as u32).collect();
+        subgraph
+    }
+
+    /// Prepares the search for goals, which adds about `max_states` states at most.
+    pub fn search_for(&mut self, goals: Vec<u32>, from: &[u64], max_states: usize) {
+        (self.unmet_goals, self.max_nodes) = (goals, self.nodes.len() + max_states);
+        self.reach(from);
+    }
+
+    pub fn state_count(&self) -> usize {
+        self.numbers.len()
+    }
+
+    fn intern(&mut self, words: &[u64]) -> u32 {
+        if let Some(&number) = self.numbers.get(words) {
+            return number;
+        }
+        let (number, words): (u32, Arc<[u64]>) = (self.nodes.len() as u32, words.into());
+        self.numbers.insert(Arc::clone(&words), number);
+        self.nodes.push(Node { words, ..Node::default() });
+        number
+    }
+
+    /// Adds a state to the search for goals.
+    fn reach(&mut self, words: &[u64]) -> u32 {
+        let number = self.intern(words);
+        if !std::mem::replace(&mut self.nodes[number as usize].is_reached, true) {
+            self.stack.push(number);
+        }
+        number
+    }
+
+    /// Expands the states, and returns a counterexample to the first property that has one among them.
+    pub fn check(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        properties: &[LivenessProperty],
+        queries: &mut Queries,
+    ) -> Result<Option<Counterexample>, Blocked> {
+        while !self.queue.is_empty() || self.refill_queue() {
+            let mut queue = std::mem::take(&mut self.queue);
+            queue.retain(|&node| {
+                context.should_stop(node)
+                    || self.expand(context.snapshot, expander, node, properties, queries).is_err()
+            });
+            self.queue = queue;
+            if !self.queue.is_empty() {
+                return Err(Blocked);
+            }
+        }
+        if !self.nodes[INITIAL as usize].is_expanded {
+            return Ok(None);
+        }
+        let should_stop = || context.stop.load(Ordering::Relaxed) || context.limits.is_expired();
+        let budget = Budget::new(None, None, &should_stop);
+        let found =
+            NumberedGraph::new(&self.nodes).check(properties, &context.snapshot.rules.descriptions, &budget);
+        // A check that was stopped has found nothing. The session sees the limit at its next poll.
+        Ok(found.unwrap_or(None).map(|(choices, violation)| Counterexample {
+            path: Path { initial: self.initial, choices },
+            violation: Violation::Liveness(violation),
+        }))
+    }
+
+    /// Queues the next states of the search for goals, or else those of the walk. Returns whether there are any.
+    fn refill_queue(&mut self) -> bool {
+        if !self.unmet_goals.is_empty() && !self.stack.is_empty() && self.nodes.len() <= self.max_nodes {
+            // The search is nearly depth-first. A large one takes several states at once, to batch its queries.
+            let count = 1 + (self.nodes.len() - self.walk.len()) / 64;
+            self.queue = self.stack.split_off(self.stack.len().saturating_sub(count));
+        } else if self.may_be_lasso || !self.unmet_goals.is_empty() {
+            self.max_nodes = 0;
+            self.queue = std::mem::take(&mut self.walk);
+            self.queue.retain(|&node| !self.nodes[node as usize].is_expanded);
+        }
+        !self.queue.is_empty()
+    }
+
+    fn expand(
+        &mut self,
+        snapshot: &Snapshot,
+        expander: &mut Expander,
+        node: u32,
+        properties: &[LivenessProperty],
+        queries: &mut Queries,
+    ) -> Result<(), Blocked> {
+        evaluate(snapshot, expander, &self.nodes[node as usize].words, true, queries)?;
+        if !expander.violated.is_empty() || !expander.exceeded_bounds.is_empty() {
+            return Ok(()); // it stays unexpanded
+        }
+        let is_searching = self.max_nodes > 0;
+        let (mut steps, mut outcome) = (Vec::new(), Ok(()));
+        for choice in list_choices(expander) {
+            let target = apply(snapshot, expander, choice, queries);
+            let words = expander.successor().words.as_slice();
+            match target {
+                Ok(Target::Same) => {}
+                Ok(_) if is_searching => steps.push((choice, self.reach(words))),
+                Ok(_) => steps.push((choice, self.numbers.get(words).copied().unwrap_or(OUTSIDE))),
+                Err(blocked) => outcome = Err(blocked), // go on, to collect all queries
+            }
+        }
+        outcome?;
+        if is_searching {
+            self.unmet_goals.retain(|&tree| label_of(expander, tree) & GOAL == 0);
+        }
+        let node = &mut self.nodes[node as usize];
+        (node.is_expanded, node.steps) = (true, steps);
+        properties.iter().for_each(|property| property.add_labels(expander, &mut node.labels));
+        Ok(())
+    }
+}
+
+/// A subgraph as the liveness checks need it: with its states numbered in breadth-first order.
+struct NumberedGraph {
+    graph: StateGraph,
+    /// The choice of each step of `graph`.
+    choices: Vec<Choice>,
+    /// For each state, the state from which it was reached first.
+    parents: Vec<u32>,
+    /// For each depth, the number of states within it.
+    levels: Vec<u32>,
+    /// For each tree of each property.
+    labels: Vec<Labels>,
+}
+
+impl NumberedGraph {
+    fn new(nodes: &[Node]) -> NumberedGraph {
+        let mut graph = StateGraph::with_capacity(nodes.len(), 0);
+        let mut labels: Vec<Labels> =
+            nodes[INITIAL as usize].labels.iter().map(|_| Labels::default()).collect();
+        let (mut order, mut parents, mut levels) = (vec![INITIAL], vec![0], vec![1]);
+        let mut states = vec![None; nodes.len()];
+        states[INITIAL as usize] = Some(0);
+        let (mut choices, mut targets, mut trees) = (Vec::new(), Vec::new(), Vec::new());
+        while graph.len() < order.len() {
+            let (state, node) = (graph.len() as u32, &nodes[order[graph.len()] as usize]);
+            if levels.last() == Some(&state) {
+                levels.push(order.len() as u32);
+            }
+            targets.clear();
+            trees.clear();
+            for &(choice, target) in &node.steps {
+                targets.push(*states[target as usize].get_or_insert_with(|| {
+                    order.push(target);
+                    parents.push(state);
+                    order.len() as u32 - 1
+                }));
+                trees.push(choice.tree);
+                choices.push(choice);
+            }
+            let unexpanded = (!node.is_expanded).then_some(state);
+            let fits = graph.append(&[targets.len() as u32], &targets, &trees, unexpanded.as_slice());
+            assert!(fits, "the states of a walk have fewer than 2^32 steps");
+            for (position, labels) in labels.iter_mut().enumerate() {
+                labels.push(node.labels.get(position).copied().unwrap_or(0));
+            }
+        }
+        NumberedGraph { graph, choices, parents, levels, labels }
+    }
+
+    /// Returns the steps of a counterexample to the first property that has one.
+    fn check(
+        &self,
+        properties: &[LivenessProperty],
+        trees: &TreeDescriptions,
+        budget: &Budget,
+    ) -> Result<Option<(Vec<Choice>, LivenessViolation)>, StopReason> {
+        let (graph, fairness, mut labels) = (&self.graph, trees.fairness.as_slice(), self.labels.iter());
+        for (position, property) in properties.iter().enumerate() {
+            let counterexample = match property {
+                LivenessProperty::Fixed { kind, .. } => {
+                    let labels = labels.next().expect("a fixed form has one tree");
+                    liveness::check_property(graph, fairness, &self.levels, *kind, labels, budget)?
+                }
+                LivenessProperty::Formula { automaton, predicates } => {
+                    let predicates =
+                        predicates.iter().map(|&(proposition, _)| proposition).zip(&mut labels).collect();
+                    let tables = &trees.propositions[position];
+                    let alphabet = &Alphabet { predicates, enabled: &tables.enabled, taken: &tables.taken };
+                    let factors = Factors { graph, fairness, initial_count: 1, alphabet, automaton };
+                    let run = Product::build(factors, false, budget)?.find_accepted_run(budget)?;
+                    run.map(liveness::Counterexample::Run)
+                }
+            };
+            if let Some(counterexample) = counterexample {
+                let (choices, stem) = self.list_steps(counterexample);
+                return Ok(Some((choices, LivenessViolation { property: position, stem })));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the steps of a counterexample and, for a lasso, the length of its stem.
+    fn list_steps(&self, counterexample: liveness::Counterexample) -> (Vec<Choice>, Option<usize>) {
+        match counterexample {
+            liveness::Counterexample::Stuck(StuckStates(stuck)) => (self.path_through(&stuck[..1]), None),
+            liveness::Counterexample::Lasso(lasso) => {
+                let mut choices = self.path_through(&lasso.stem);
+                let stem = choices.len();
+                choices.extend(lasso.cycle.iter().map(|&step| self.choices[step as usize]));
+                (choices, Some(stem))
+            }
+            liveness::Counterexample::Run(run) => {
+                let (mut choices, mut from) = (Vec::new(), run.start);
+                for &(tree, to) in run.stem.iter().chain(&run.cycle) {
+                    choices.push(self.find_step(from, Some(tree), to));
+                    from = to;
+                }
+                (choices, Some(run.stem.len()))
+            }
+        }
+    }
+
+    /// Returns the steps of a shortest path to the first of `states`, and on through the others.
+    fn path_through(&self, states: &[u32]) -> Vec<Choice> {
+        let parent = |&state: &u32| (state != 0).then(|| self.parents[state as usize]);
+        let mut path: Vec<u32> = std::iter::successors(Some(states[0]), parent).collect();
+        path.reverse();
+        path.extend(&states[1..]);
+        path.windows(2).map(|pair| self.find_step(pair[0], None, pair[1])).collect()
+    }
+
+    fn find_step(&self, from: u32, tree: Option<u32>, to: u32) -> Choice {
+        let is_match = |&step: &u32| {
+            self.graph.target(step) == to && tree.is_none_or(|tree| self.graph.tree(step) == tree)
+        };
+        self.choices[self.graph.edges(from).find(is_match).expect("a counterexample is a path") as usize]
+    }
+}

@@ -1,0 +1,464 @@
+//! One walk. It follows a script as far as that is possible, and then takes random steps.
+
+use serde::{Deserialize, Serialize};
+
+use super::corpus::{Discovery, FeatureExtractor, NewFeature};
+use super::scheduler::Scheduler;
+use super::simulation::RandomWalks;
+use super::subgraph::{LivenessProperty, Subgraph};
+use super::summary::Summary;
+use crate::model::expand::{Expander, Snapshot, Step, Target};
+use crate::model::layout::Layout;
+use crate::model::rules::TreeDescriptions;
+use crate::model::search::report::{Finding, LivenessViolation};
+use crate::model::search::task::{Context, Queries, Task};
+use crate::model::search::violations;
+use crate::util::hashing::{FastSet, hash};
+
+/// A walk that would leave a bound tries another step, up to this many times in all.
+const MAX_PRUNED: u64 = 32;
+/// The state number in findings: walks store no states.
+const NOT_STORED: u32 = 0;
+
+/// A step of a walk, with the fields of a `Step`.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub struct Choice {
+    pub tree: u32,
+    pub branch: u32,
+    pub outcome: u32,
+}
+
+impl From<Step> for Choice {
+    fn from(step: Step) -> Choice {
+        Choice { tree: step.tree, branch: step.branch, outcome: step.outcome }
+    }
+}
+
+/// The number of an initial state, and steps from it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Path {
+    pub initial: usize,
+    pub choices: Vec<Choice>,
+}
+
+impl Path {
+    pub fn prefix(&self, length: usize) -> Path {
+        Path { initial: self.initial, choices: self.choices[..length].to_vec() }
+    }
+}
+
+pub enum Violation {
+    Safety(Finding),
+    Liveness(LivenessViolation),
+}
+
+pub struct Counterexample {
+    /// It includes the invalid step or the cycle, if there is one.
+    pub path: Path,
+    pub violation: Violation,
+}
+
+/// Everything that determines a walk.
+#[derive(Clone)]
+pub struct WalkPlan {
+    pub number: u64,
+    /// A step of the script that is disabled is replaced by a similar one, or skipped.
+    pub script: Path,
+    /// Chooses the steps after the script. Without one, the walk ends there.
+    pub scheduler: Option<Scheduler>,
+    pub length: usize,
+    pub checks_liveness: bool,
+    /// The number of states that may be searched from the last one, for the goals of `Recoverable` properties.
+    pub goal_search_states: usize,
+}
+
+/// The task must wait for Python's replies, or must stop.
+pub struct Blocked;
+
+/// The next thing that a walker does. A stage that is blocked is repeated.
+#[derive(Default)]
+enum Stage {
+    #[default]
+    Start,
+    CheckState,
+    TakeStep(Choice),
+    CheckLiveness(Box<Subgraph>),
+    Done,
+}
+
+/// The part of a walker that is discarded if the layout changes.
+#[derive(Default)]
+struct Position {
+    stage: Stage,
+    scheduler: Option<Scheduler>,
+    path: Path,
+    /// The number of steps of the script that were taken or skipped.
+    script_steps: usize,
+    words: Vec<u64>,
+    previous_words: Vec<u64>,
+    /// The XOR of the hashes of all changes of slots, which does not depend on the layout.
+    fingerprint: u64,
+    visited: FastSet<u64>,
+    /// The random steps from the current state that have not been tried, with their weights, once computed.
+    candidates: Vec<(Choice, f64)>,
+    has_candidates: bool,
+    /// The tree of each step that was tried, including those that changed nothing or left a bound.
+    taken: Vec<u32>,
+    pruned: u64,
+    is_terminal: bool,
+    /// Whether the walk has repeated a state, or could have stayed in one, where a liveness goal was unmet.
+    may_be_lasso: bool,
+    extractor: FeatureExtractor,
+    features: Vec<NewFeature>,
+}
+
+pub struct Walker<'a> {
+    walks: &'a RandomWalks,
+    pub plan: WalkPlan,
+    position: Position,
+    pub goals: Vec<u32>,
+    pub counterexample: Option<Counterexample>,
+    /// The number of states that were evaluated, as a measure of its cost.
+    pub evaluated_states: u64,
+    queries: Queries,
+}
+
+impl<'a> Walker<'a> {
+    pub fn new(walks: &'a RandomWalks, plan: WalkPlan) -> Walker<'a> {
+        Walker {
+            walks,
+            plan,
+            position: Position::default(),
+            goals: Vec::new(),
+            counterexample: None,
+            evaluated_states: 0,
+            queries: Queries::default(),
+        }
+    }
+
+    /// Adds the counts of the walk so far.
+    pub fn add_to(self, summary: &mut Summary) {
+        let Position { path, visited, taken, pruned, is_terminal, features, .. } = self.position;
+        summary.walks += u64::from(!visited.is_empty() || pruned > 0);
+        summary.depth = summary.depth.max(path.choices.len() as u64);
+        summary.tally.pruned += pruned;
+        summary.tally.terminal += u64::from(is_terminal);
+        taken.into_iter().for_each(|tree| summary.tally.count_transition(tree, 1));
+        visited.into_iter().for_each(|fingerprint| summary.states.add(fingerprint));
+        if !features.is_empty() {
+            summary.add_discovery(Discovery { walk: self.plan.number, path, features });
+        }
+    }
+
+    fn liveness_properties(&self) -> &'a [LivenessProperty] {
+        if self.plan.checks_liveness { &self.walks.liveness } else { &[] }
+    }
+
+    fn run(&mut self, context: &Context, expander: &mut Expander) -> Result<(), Blocked> {
+        if matches!(self.position.stage, Stage::TakeStep(_)) {
+            // Other walks have used the expander since this one was blocked.
+            self.evaluate_state(context, expander)?;
+        }
+        loop {
+            if context.should_stop(self.position.taken.len() as u32) {
+                return Err(Blocked);
+            }
+            self.position.stage = match &mut self.position.stage {
+                Stage::Start => self.start(context.snapshot.layout),
+                Stage::CheckState => self.check_state(context, expander)?,
+                &mut Stage::TakeStep(choice) => self.take_step(context, expander, choice)?,
+                Stage::CheckLiveness(subgraph) => {
+                    let properties = &self.walks.liveness;
+                    self.counterexample = subgraph.check(context, expander, properties, &mut self.queries)?;
+                    self.evaluated_states += subgraph.state_count() as u64;
+                    Stage::Done
+                }
+                Stage::Done => return Ok(()),
+            };
+        }
+    }
+
+    fn start(&mut self, layout: &Layout) -> Stage {
+        let position = &mut self.position;
+        position.scheduler = self.plan.scheduler.clone();
+        position.path.initial = self.plan.script.initial;
+        position.previous_words = vec![0; layout.words];
+        position.words = self.walks.encode_initial(layout, position.path.initial);
+        Stage::CheckState
+    }
+
+    fn evaluate_state(&mut self, context: &Context, expander: &mut Expander) -> Result<(), Blocked> {
+        evaluate(context.snapshot, expander, &self.position.words, self.needs_steps(), &mut self.queries)
+    }
+
+    fn is_at_length_limit(&self) -> bool {
+        self.position.path.choices.len() >= self.plan.length
+    }
+
+    /// A guided walk also evaluates the steps from its last state, to see whether it is stuck.
+    fn needs_steps(&self) -> bool {
+        self.walks.is_guided || !self.is_at_length_limit()
+    }
+
+    fn check_state(&mut self, context: &Context, expander: &mut Expander) -> Result<Stage, Blocked> {
+        self.evaluate_state(context, expander)?;
+        let goals = &expander.goals;
+        for goal in std::iter::successors(goals.first_from(0), |goal| goals.first_from(goal + 1)) {
+            if !self.goals.contains(&goal) {
+                self.goals.push(goal);
+            }
+        }
+        let mut finding = violations::check_properties(context, expander, NOT_STORED);
+        if finding.is_none() && self.position.path.choices.is_empty() {
+            finding = violations::check_initial_state(context, expander, NOT_STORED);
+        }
+        if finding.is_none() && !expander.exceeded_bounds.is_empty() {
+            return Ok(self.undo_step());
+        }
+        if finding.is_none() && self.needs_steps() && expander.enabled.is_empty() {
+            self.position.is_terminal = true;
+            finding = violations::check_deadlock(context, expander, NOT_STORED);
+        }
+        if let Some(finding) = finding {
+            self.record_state(context.snapshot);
+            return Ok(self.report(finding));
+        }
+        let has_unmet_goal = !self.position.may_be_lasso
+            && self.liveness_properties().iter().any(|property| property.may_fail_by_staying(expander));
+        let can_stay = has_unmet_goal && !self.has_fair_step(context.snapshot, expander)?;
+        let is_repeated = self.record_state(context.snapshot);
+        self.position.may_be_lasso |= can_stay || (has_unmet_goal && is_repeated);
+        self.position.has_candidates = false;
+        Ok(self.choose_step(context.snapshot, expander))
+    }
+
+    /// Returns from a state beyond a bound to the previous one.
+    fn undo_step(&mut self) -> Stage {
+        let position = &mut self.position;
+        position.pruned += 1;
+        position.words.clone_from(&position.previous_words);
+        if position.path.choices.pop().is_some() { Stage::CheckState } else { Stage::Done }
+    }
+
+    /// Records the fingerprint of the current state, and the features of the step to it. Returns whether the
+    /// walk has been there before.
+    fn record_state(&mut self, snapshot: &Snapshot) -> bool {
+        self.evaluated_states += 1;
+        let (position, corpus) = (&mut self.position, &self.walks.corpus);
+        let depth = position.path.choices.len();
+        let mut changes = 0;
+        let hash_slot = |slot: u32, value: u32| hash(u64::from(slot) << 32 | u64::from(value));
+        for (word, (before, after)) in position.previous_words.iter().zip(&position.words).enumerate() {
+            for (slot, field) in snapshot.layout.slots_in(word, before ^ after) {
+                let written = hash_slot(slot, field.get(&position.words));
+                changes ^= written ^ hash_slot(slot, field.get(&position.previous_words));
+            }
+        }
+        position.fingerprint ^= changes;
+        let is_repeated = !position.visited.insert(position.fingerprint);
+        if is_repeated {
+            // Otherwise the steps of high priority would go round the same cycle again.
+            position.scheduler.iter_mut().for_each(Scheduler::change_priorities);
+        } else if let Some(choice) = position.path.choices.last() {
+            let method = snapshot.rules.descriptions.signature(choice.tree).method;
+            position.features.extend(corpus.find_new(position.extractor.add_step(method, changes), depth));
+        }
+        is_repeated
+    }
+
+    /// Returns whether a fair step changes the current state.
+    fn has_fair_step(&mut self, snapshot: &Snapshot, expander: &mut Expander) -> Result<bool, Blocked> {
+        for choice in list_choices(expander) {
+            if snapshot.rules.descriptions.is_fair(choice.tree)
+                && apply(snapshot, expander, choice, &mut self.queries)? != Target::Same
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Chooses a step from the current state that has not been tried yet, or ends the walk.
+    fn choose_step(&mut self, snapshot: &Snapshot, expander: &mut Expander) -> Stage {
+        let trees = &snapshot.rules.descriptions;
+        if !self.is_at_length_limit() && self.position.pruned < MAX_PRUNED {
+            let choice = self.follow_script(trees, expander).or_else(|| self.draw_step(trees, expander));
+            if let Some(choice) = choice {
+                return Stage::TakeStep(choice);
+            }
+        }
+        let unmet_goals: Vec<u32> =
+            self.liveness_properties().iter().filter_map(|property| property.unmet_goal(expander)).collect();
+        if unmet_goals.is_empty() && !self.position.may_be_lasso {
+            return Stage::Done;
+        }
+        let path = &self.position.path;
+        let states = self.walks.list_states(snapshot, path);
+        let mut subgraph = Subgraph::new(path.initial, &states, self.position.may_be_lasso);
+        subgraph.search_for(unmet_goals, &self.position.words, self.plan.goal_search_states);
+        Stage::CheckLiveness(Box::new(subgraph))
+    }
+
+    fn follow_script(&mut self, trees: &TreeDescriptions, expander: &Expander) -> Option<Choice> {
+        while let Some(&wanted) = self.plan.script.choices.get(self.position.script_steps) {
+            self.position.script_steps += 1;
+            if let Some(choice) = find_similar_step(trees, expander, wanted) {
+                return Some(choice);
+            }
+        }
+        None
+    }
+
+    fn draw_step(&mut self, trees: &TreeDescriptions, expander: &Expander) -> Option<Choice> {
+        let Position { scheduler, candidates, has_candidates, path, .. } = &mut self.position;
+        let scheduler = scheduler.as_mut()?;
+        if !*has_candidates {
+            *has_candidates = true;
+            candidates.clear();
+            expander.for_each_step(|step| candidates.push((step.into(), 0.0)));
+            scheduler.weigh(trees, path.choices.len(), candidates);
+        }
+        scheduler.take(candidates)
+    }
+
+    /// Checks and takes a step. If it changes nothing, another one is chosen.
+    fn take_step(
+        &mut self,
+        context: &Context,
+        expander: &mut Expander,
+        choice: Choice,
+    ) -> Result<Stage, Blocked> {
+        let snapshot = context.snapshot;
+        let target = apply(snapshot, expander, choice, &mut self.queries)?;
+        let from = context.refinement.map(|refinement| refinement.abstract_state(snapshot, expander));
+        let checked = violations::check_step(
+            context,
+            expander,
+            from.as_ref(),
+            (choice.outcome, target),
+            &mut self.queries,
+        )
+        .ok_or(Blocked)?;
+        let position = &mut self.position;
+        position.taken.push(choice.tree);
+        if checked.is_ok() && target == Target::Same {
+            return Ok(self.choose_step(snapshot, expander));
+        }
+        position.path.choices.push(choice);
+        if let Err(violation) = checked {
+            let picks = find_picks(expander, choice);
+            return Ok(self.report(violation.into_finding(
+                context,
+                expander,
+                NOT_STORED,
+                choice.tree,
+                picks,
+            )));
+        }
+        if let Some(scheduler) = &mut position.scheduler {
+            let signature = snapshot.rules.descriptions.signature(choice.tree);
+            scheduler.record(signature, position.path.choices.len(), &expander.enabled);
+        }
+        std::mem::swap(&mut position.words, &mut position.previous_words);
+        position.words.clone_from(&expander.successor().words);
+        Ok(Stage::CheckState)
+    }
+
+    fn report(&mut self, finding: Finding) -> Stage {
+        let path = self.position.path.clone();
+        self.counterexample = Some(Counterexample { path, violation: Violation::Safety(finding) });
+        Stage::Done
+    }
+}
+
+impl Task for Walker<'_> {
+    const NEEDS_WORDS: bool = true;
+
+    fn advance(&mut self, context: &Context, expander: &mut Expander) {
+        let _ = self.run(context, expander); // a blocked walker stays pending
+    }
+
+    fn is_pending(&self) -> bool {
+        !matches!(self.position.stage, Stage::Done)
+    }
+
+    fn has_finding(&self) -> bool {
+        self.counterexample.is_some()
+    }
+
+    fn take_queries(&mut self) -> Queries {
+        std::mem::take(&mut self.queries)
+    }
+
+    fn restart(&mut self) {
+        if self.is_pending() {
+            self.position = Position::default();
+        }
+    }
+}
+
+/// Evaluates the properties of a state and, if they hold and it is within the bounds, its steps.
+pub fn evaluate(
+    snapshot: &Snapshot,
+    expander: &mut Expander,
+    words: &[u64],
+    needs_steps: bool,
+    queries: &mut Queries,
+) -> Result<(), Blocked> {
+    let mut misses = Vec::new();
+    expander.move_to_words(snapshot, words);
+    expander.refresh_properties(snapshot, &mut misses);
+    if needs_steps && misses.is_empty() && expander.violated.is_empty() && expander.exceeded_bounds.is_empty()
+    {
+        expander.refresh_steps(snapshot, &mut misses);
+    }
+    if misses.is_empty() {
+        return Ok(());
+    }
+    queries.add(&mut misses);
+    Err(Blocked)
+}
+
+/// Computes the expander's successor.
+pub fn apply(
+    snapshot: &Snapshot,
+    expander: &mut Expander,
+    choice: Choice,
+    queries: &mut Queries,
+) -> Result<Target, Blocked> {
+    expander.apply_to_words(snapshot, choice.outcome).map_err(|missing| {
+        queries.add_update(missing);
+        Blocked
+    })
+}
+
+pub fn list_choices(expander: &Expander) -> Vec<Choice> {
+    let mut choices = Vec::new();
+    expander.for_each_step(|step| choices.push(step.into()));
+    choices
+}
+
+/// Returns the picks of an enabled step.
+pub fn find_picks(expander: &Expander, choice: Choice) -> Vec<u32> {
+    let mut branches = Vec::new();
+    expander.for_each_outcome(choice.tree, |picks, _| branches.push(picks.to_vec()));
+    branches.swap_remove(choice.branch as usize)
+}
+
+/// Returns the enabled step that is most like `wanted`, if any has the same method and nodes.
+///
+/// Removing a step from a script often changes later messages, whose deliveries are then other trees.
+fn find_similar_step(trees: &TreeDescriptions, expander: &Expander, wanted: Choice) -> Option<Choice> {
+    let similarity = |choice: Choice| {
+        (choice.tree == wanted.tree, choice.outcome == wanted.outcome, choice.branch == wanted.branch)
+    };
+    let (signature, mut best) = (trees.signature(wanted.tree), None);
+    expander.for_each_step(|step| {
+        if trees.signature(step.tree) == signature
+            && best.is_none_or(|best| similarity(step.into()) > similarity(best))
+        {
+            best = Some(step.into());
+        }
+    });
+    best
+}
