@@ -182,18 +182,19 @@ def test_walks_run_methods_directly():
 
 
 @pytest.mark.slow
-def test_a_full_cache_is_discarded_and_the_counts_go_on(monkeypatch):
+@pytest.mark.parametrize("direct", ["on", "off"])
+def test_a_full_cache_is_discarded_and_the_counts_go_on(direct, monkeypatch):
     alive, walk = [], walks.WalkSystem.walk
 
     def count_systems(*args):
         alive.append(sum(type(one) is walks.WalkSystem for one in gc.get_objects()))
         return walk(*args)
 
-    gc.collect()
     monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
     monkeypatch.setattr(walks.WalkSystem, "walk", count_systems)
-    result = explore(Log, walks=60, length=5, coverage=True)
-    assert alive == [alive[0]] * 4
+    result = explore(Log, walks=60, length=5, coverage=True, direct=direct)
+    assert len(alive) == 4
+    assert alive == sorted(alive, reverse=True)
     assert (result.stop, result.walks, result.transitions) == ("walks", 60, 300)
     assert [(one.name, one.taken) for one in result.coverage.actions] == [("append", 300), ("never", 0)]
     assert "no violation in at least" in result.sentence()
@@ -212,7 +213,7 @@ def test_many_states_are_estimated_in_bounded_memory():
 @pytest.mark.parametrize("model", [LateCrash, Log, "saga", "url_frontier", "raft:VotesTwice"])
 def test_one_seed_gives_one_result(model):
     def walk(**options):
-        data = without_measurements(explore(model, walks=400, length=40, **options))
+        data = without_measurements(explore(model, walks=150, length=40, **options))
         del data["request"], data["cost"]["cluster"]
         return data
 

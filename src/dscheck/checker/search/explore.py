@@ -263,7 +263,10 @@ class _Search:
                 elif request.walks is not None and result.stop == "states":
                     earlier_walks = result
                     del exploration
-                    gc.collect()  # the cache has reference cycles
+                    # The collector cannot see the references of the engine's search, so the first pass
+                    # frees that, and the second one the cache.
+                    gc.collect()
+                    gc.collect()
                 else:
                     return result
                 if checkpoint is not None:

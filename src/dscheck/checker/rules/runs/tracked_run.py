@@ -122,7 +122,8 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     writes: dict[tuple[Place, int], tuple[int, int]] = {}  # by the id of a value; most occur in many states
     for start in encoding.layout.starts:
         state = encoding.default.copy()
-        for place, value in start.values.items():
+        # This order numbers the values, and checkpoints depend on their numbers.
+        for place, value in (encoding.declared_values | start.values).items():
             if (write := writes.get((place, id(value)))) is None:
                 write = writes[place, id(value)] = slots[place].number, slots[place].number_of(value)
             slot, number = write
