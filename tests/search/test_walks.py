@@ -248,3 +248,8 @@ def test_a_search_that_stops_at_a_limit_prints_a_command_that_works():
     assert command.strip() == f"explore {model} --walks --time 1m"
     assert dscheck(*shlex.split(command)[:-2]).exit_code == 1
     assert "to look deeper" not in dscheck("explore", "raft", "--depth", 2).output
+
+
+@pytest.mark.parametrize("arguments", ["--walks CommitsOnMajority", "CommitsOnMajority --walks --seed 1"])
+def test_the_number_of_walks_is_optional(arguments):
+    assert "walks with seed" in dscheck("explore", *arguments.split()).output

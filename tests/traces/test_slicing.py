@@ -7,6 +7,9 @@ from typing import Any
 import pytest
 
 from dscheck import Model, explore, retrace
+from dscheck._engine import Search
+from dscheck.checker.rules.system import System
+from dscheck.checker.search.counterexample import build_counterexample
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.models.consensus.raft import ForgetsItsVote, VotesTwice
 from dscheck.models.registers.abd_register import WriteQuorumOfOne
@@ -36,9 +39,11 @@ WALKS: list[tuple[Model, dict[str, Any]]] = [
 def test_removing_irrelevant_steps_keeps_the_violation(model: Model, request_: dict[str, Any]) -> None:
     shorter = 0
     for seed in SEEDS:
-        result = explore(model, seed=seed, audit="none", **request_)
-        if result.trace is None or result.finding is None:
+        system = System(model)  # `explore` would remove the irrelevant steps itself
+        report = Search(system.rules, system, system.initial).walks(seed=seed, **request_)
+        if report.finding is None:
             continue
+        result = build_counterexample(system, report, seconds=None, minimize=False)
         needed = [step for step in result.trace.steps if step.is_needed]
         shorter += len(needed) < len(result.trace.steps)
         replayed = retrace(model, *((s.label, *s.picks) for s in needed), breaks=result.finding.name)

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.formulas import StepTest
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
 from dscheck.checker.rules.instances import STEPS, UNFAIR, Instance
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.diagnostics.coverage import cover_actions
 from dscheck.checker.search.temporal.automata import number_propositions
 from dscheck.checker.search.temporal.formulas import build_question
-from dscheck.checker.search.temporal.liveness import NEED_FAIRNESS, LivenessResult
+from dscheck.checker.search.temporal.liveness import LivenessResult
 from dscheck.checker.traces.from_engine import build_trace
 from dscheck.checker.traces.liveness import explain_liveness
 

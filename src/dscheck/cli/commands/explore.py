@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import pairwise
 from typing import Any
 
 import click
@@ -13,7 +14,7 @@ from dscheck.checker.search.checkpoint import CheckpointError, require_resumable
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.request import UNLIMITED_WALKS, DeferredModel, Request, RunOptions, build_request
-from dscheck.cli.loading import resolve_properties
+from dscheck.cli.loading import is_reference, resolve_properties
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.checkpoints import offer_new_search, store_command
 from dscheck.cli.options.common import request_options
@@ -39,9 +40,19 @@ _outputs = Outputs(
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True)
+class _ExploreCommand(ModelCommand):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Give `--walks` without a number its value. Click would take a MODEL after it for that number."""
+        completed = list(args)
+        for position, (arg, following) in enumerate(pairwise([*args, "--"])):
+            if arg == "--walks" and (following.startswith("--") or is_reference(following)):
+                completed[position] = f"--walks={UNLIMITED_WALKS}"
+        return super().parse_args(ctx, completed)
+
+
+@click.command(cls=_ExploreCommand, no_args_is_help=True)
 @model_arguments("Checks")
-@model_request_options(Request, walks={"is_flag": False, "flag_value": UNLIMITED_WALKS})
+@model_request_options(Request)
 @_outputs
 @request_options(RunOptions)
 @progress_option

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from inspect import cleandoc
 from itertools import pairwise
 from typing import Any, Final
@@ -48,9 +48,9 @@ def model_arguments(
     )
 
 
-def model_request_options(request_type: type, **attributes: Mapping[str, Any]) -> Decorator:
+def model_request_options(request_type: type) -> Decorator:
     """Return `request_options`, with shell completion of the model's properties."""
-    return request_options(request_type, properties={"shell_complete": complete_properties}, **attributes)
+    return request_options(request_type, properties={"shell_complete": complete_properties})
 
 
 def model_options(model: type[Model]) -> Iterator[SectionedOption]:
