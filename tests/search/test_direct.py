@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import heapq
 import random
+import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cache
 from itertools import count
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pytest
@@ -257,6 +259,14 @@ def guard_on_locals(self: Any, a: bool, b: bool) -> None:
     self.value = a, b
 
 
+list_locals = locals
+
+
+def guard_on_an_alias_of_locals(self: Any, a: bool, b: bool) -> None:
+    require(list_locals()["b"])
+    self.value = a, b
+
+
 def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
     require(choose((False, True)))
     require(b)
@@ -271,12 +281,30 @@ def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
         guard_in_a_loop,
         guard_after_a_handler,
         guard_on_locals,
+        guard_on_an_alias_of_locals,
         guard_after_a_choice,
     ],
 )
 def test_a_failed_guard_disables_only_instances_that_would_fail_it(step: Callable[..., None]) -> None:
     model = type("Guarded", (Model,), {"value": var(None), step.__name__: action(step)})
     assert explore(model(), direct="on").levels == (1, 2)
+
+
+def test_a_library_may_read_the_arguments_of_its_caller(monkeypatch: pytest.MonkeyPatch) -> None:
+    library = ModuleType("expressions")
+    library.__file__ = "site-packages/expressions.py"
+    exec("import sys\ndef look_up(name): return sys._getframe(1).f_locals[name]", vars(library))
+    monkeypatch.setitem(sys.modules, "expressions", library)
+
+    class Guarded(Model):
+        value = var(None)
+
+        @action
+        def step(self, a: bool, b: bool) -> None:
+            require(library.look_up("b"))
+            self.value = a, b
+
+    assert explore(Guarded(), direct="on").levels == (1, 2)
 
 
 def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(

@@ -64,6 +64,20 @@ def _bound_names(code: CodeType, operation: str) -> set[str]:
     }
 
 
+def _may_inspect_caller(value: Any) -> bool:
+    """Return whether a value is `locals` or the like, or is from an installed package, which may use them."""
+    cls = type(value)
+    if cls is BuiltinFunctionType and value.__name__ in _FRAME_ACCESSORS:
+        return True
+    if issubclass(cls, ModuleType):
+        module = value.__name__
+    else:
+        module = getattr(value if issubclass(cls, FunctionType | type) else cls, "__module__", None)
+    if not isinstance(module, str) or module.partition(".")[0] == "dscheck":
+        return False
+    return module == "inspect" or "-packages" in (getattr(sys.modules.get(module), "__file__", None) or "")
+
+
 class Reachable:
     """The mutable objects, caches and sources of randomness that a model can reach after setup."""
 
@@ -96,6 +110,7 @@ class Reachable:
         for value in model.params.values():  # these belong to the caller
             self._seen.pop(id(value), None)
         self._walk(self._shared, is_owned=False)
+        self.may_inspect_frames |= len(self._seen) >= _MAX_OBJECTS
 
     def may_read(self, code: CodeType) -> bool:
         """Return whether a function names a variable, directly or through the functions that it names."""
@@ -140,6 +155,7 @@ class Reachable:
             if type(value) in _ATOMS or id(value) in self._seen:
                 continue
             self._seen[id(value)] = value
+            self.may_inspect_frames |= _may_inspect_caller(value)
             if randomness.is_source(value):
                 self.may_be_nondeterministic = True
                 self._shared.append((name, getattr(value, "__self__", None)))
@@ -189,6 +205,7 @@ class Reachable:
             yield function.__qualname__, vars(function)
         self._watch_globals(namespace, _bound_names(code, "STORE_GLOBAL"))
         imported = _bound_names(code, "IMPORT_NAME")
+        self.may_inspect_frames |= any(module not in sys.modules for module in imported)
         self.may_be_nondeterministic |= any(
             randomness.names_source_in_module(module, names) for module in imported
         )
@@ -197,6 +214,7 @@ class Reachable:
         for used, value in sorted(referents.items()):
             self.may_be_nondeterministic |= randomness.may_use_source(value, names)
             if isinstance(value, ModuleType):
+                self.may_inspect_frames |= _may_inspect_caller(value)
                 yield from self._visit_module(value, names)
             else:
                 yield used, value
