@@ -373,7 +373,7 @@ def _format_warnings(result: Result) -> Iterator[str]:
         yield from result.mistakes
         if result.unchecked_liveness and result.walks is not None:
             names = join_first(result.unchecked_liveness)
-            yield f"{names}: a walk violates liveness only if it gets stuck or closes a fair cycle"
+            yield f"liveness was checked only on walks that got stuck or repeated states: {names}"
         elif result.unchecked_liveness:
             names = join_first(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
