@@ -140,6 +140,7 @@ nav:
           - reference/mutation-json.md
       - Histories:
           - reference/history-format.md
+          - reference/versioned-kv.md
           - reference/formats.md
           - reference/unused-columns.md
           - reference/statistics.md

@@ -249,6 +249,8 @@ class History:
     """A mask of the final reads: those taken after the system has healed. None if no read is marked."""
     suspects: tuple[Suspect, ...] = ()
     """What the reader did not use, although it could explain a violation."""
+    versioned: Callable[[], History] | None = None
+    """Reads the same input as a `versioned-kv`, with the versions and conditions that this history lacks."""
 
     def __len__(self) -> int:
         return len(self.process)
