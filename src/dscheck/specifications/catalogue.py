@@ -24,6 +24,7 @@ from dscheck.specifications.sorted_set import SortedSet
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.stack import Deque, Stack
 from dscheck.specifications.unique_ids import Sequence, UniqueIds
+from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 SPECIFICATIONS: Final[dict[str, type[Specification]]] = {
     cls.name: cls
@@ -52,6 +53,7 @@ SPECIFICATIONS: Final[dict[str, type[Specification]]] = {
         RateLimiter,
         UniqueIds,
         Sequence,
+        VersionedKeyValue,
     )
 }
 """The built-in specifications by name."""
@@ -86,7 +88,7 @@ DETECTION_ORDER: Final = (
     "unique-ids",
     "sequence",
 )
-"""The types that can be detected. The first one that has all functions of a history is chosen."""
+"""The types that function names identify. The first one that has all functions of a history is chosen."""
 
 
 def is_own(model: str | Specification | None) -> bool:

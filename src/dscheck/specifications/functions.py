@@ -35,6 +35,8 @@ class ArgumentKind(Enum):
     """A clock reading in nanoseconds."""
     STEPS = auto()
     """The micro-operations of a transaction."""
+    FIELDS = auto()
+    """A map of named fields, a short form of it, or nothing."""
 
 
 class ResultKind(Enum):
@@ -59,6 +61,8 @@ class ResultKind(Enum):
     """A value that the state determines or restricts."""
     VALUE_OR_NIL = auto()
     """Like VALUE, and nil if the call finds nothing."""
+    FIELDS = auto()
+    """A map of optional fields, or a short form of it. The data type interprets it."""
 
     # Former names.
     NOTHING = ACKNOWLEDGEMENT
@@ -118,7 +122,13 @@ class Function:
     @property
     def needs_argument(self) -> bool:
         """Whether a call without an argument is malformed."""
-        optional = (ArgumentKind.NONE, ArgumentKind.AMOUNT, ArgumentKind.TOKEN, ArgumentKind.IGNORED)
+        optional = (
+            ArgumentKind.NONE,
+            ArgumentKind.AMOUNT,
+            ArgumentKind.TOKEN,
+            ArgumentKind.IGNORED,
+            ArgumentKind.FIELDS,
+        )
         return self.argument not in optional
 
     @property

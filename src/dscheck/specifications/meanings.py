@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache
 from typing import Final
 
@@ -10,8 +10,15 @@ from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, ca
 from dscheck.specifications.functions import Effect, Function, simplify_name
 from dscheck.specifications.specification import Specification, find_declaring_class
 
-_TYPES: Final = tuple(dict.fromkeys(("cas-register", "kv", *DETECTION_ORDER, *SPECIFICATIONS)))
-"""The names of all built-in data types. If several fit a history equally well, the first is preferred."""
+_TYPES: Final = {
+    name: SPECIFICATIONS[name]
+    for name in ("cas-register", "kv", *DETECTION_ORDER, *SPECIFICATIONS)
+    if name != "versioned-kv"
+}
+"""The built-in types that give a name its meaning. If several fit equally well, the first is preferred.
+
+What a function of versioned-kv does depends on the fields of its argument, so that type counts only if named.
+"""
 
 
 def declared_functions(model: str | Specification) -> dict[str, Function]:
@@ -35,6 +42,11 @@ def match_functions(names: Iterable[str], model: str | Specification) -> dict[st
     index = _index_by_any_name(tuple(declared.values()))
     found = {name: declared.get(name) or index.get(simplify_name(name)) for name in names}
     return {name: function for name, function in found.items() if function is not None}
+
+
+def fit_one_type(names: Collection[str]) -> bool:
+    """Whether some built-in type has all of these distinct names."""
+    return any(len(match_functions(names, datatype)) == len(names) for datatype in _TYPES)
 
 
 def meanings(names: Iterable[str], model: str | Specification | None = None) -> dict[str, Function]:
@@ -70,7 +82,7 @@ def select_names(names: Iterable[str], condition: Callable[[Function], bool]) ->
 
 def list_names(condition: Callable[[Function], bool], *, synonyms: bool = True) -> frozenset[str]:
     """Return the names, as declared, that stand for a function with this condition in some built-in type."""
-    functions = (one for cls in SPECIFICATIONS.values() for one in cls.declarations)
+    functions = (one for cls in _TYPES.values() for one in cls.declarations)
     return frozenset(
         name
         for one in functions
@@ -91,7 +103,7 @@ def _index_by_any_name(functions: tuple[Function, ...]) -> dict[str, Function]:
 
 @cache
 def _list_known_names() -> frozenset[str]:
-    indexes = (_index_by_any_name(cls.declarations) for cls in SPECIFICATIONS.values())
+    indexes = (_index_by_any_name(cls.declarations) for cls in _TYPES.values())
     return frozenset(name for index in indexes for name in index)
 
 

@@ -27,7 +27,7 @@ from dscheck.specifications.key_value import KeyValue
 from dscheck.specifications.meanings import PUTS_AND_TAKES, declared_functions
 from dscheck.specifications.specification import Specification
 
-_OBSERVATIONS: Final = (ResultKind.VALUE, ResultKind.VALUE_OR_NIL, ResultKind.TOKEN)
+_OBSERVATIONS: Final = (ResultKind.VALUE, ResultKind.VALUE_OR_NIL, ResultKind.TOKEN, ResultKind.FIELDS)
 AMBIGUOUS: Final = ...
 """The meaning of a result that may denote either success or failure."""
 _REMEDIES: Final = {

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Iterator, Set
+from collections.abc import Collection, Iterator, Set
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, Final
@@ -19,6 +19,7 @@ from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
+from dscheck.specifications.meanings import match_functions
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
@@ -52,6 +53,15 @@ def list_fitting_types(functions: Set[str]) -> list[str]:
         if functions <= known:
             fitting.append(name)
     return fitting
+
+
+def is_versioned_kv(history: History, used: Collection[str]) -> bool:
+    """Whether versioned-kv has all these functions, and one that kv lacks is called with a map."""
+    if len(match_functions(used, "versioned-kv")) < len(used):
+        return False
+    codes = history.argument[~history.calls(*match_functions(used, "kv"))]
+    compounds = codes[(codes >= COMPOUND) & (codes < ATOM)] - COMPOUND
+    return any(history.values.kinds[index] == MAP for index in compounds)
 
 
 def detect(history: History) -> str:
@@ -88,6 +98,8 @@ def _detect_name(history: History) -> str:
     if candidates:
         name = next((name for name in candidates if _accepts_initial(name, initial)), candidates[0])
         return _disambiguate(history, name, used)
+    if is_versioned_kv(history, used):
+        return "versioned-kv"
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
         f"{history.name} has the functions {shorten_input(found)}: no data type is "
@@ -175,8 +187,8 @@ def _list_result_types(history: History, function: str) -> Iterator[type]:
 def build_specification(history: History, name: str | None = None) -> Specification:
     """Return the named or detected specification, configured with the history's hints.
 
-    The hints used are `initial`, `order` ("min" or "max", for priority queues), and `capacity` and `rate`
-    (for rate limiters). Options in the name override them. Raises DscheckError for an unknown name.
+    The hints used are `order` ("min" or "max", for priority queues), and those that are named like an
+    option. Options in the name override them. Raises DscheckError for an unknown name.
     """
     name = detect(history) if name is None else name
     if name == "list-append":
@@ -189,7 +201,10 @@ def build_specification(history: History, name: str | None = None) -> Specificat
     if cls is None:
         return by_name(name)
     parameters = inspect.signature(cls).parameters
-    hints = {hint: history.hints.get(hint) for hint in ("initial", "capacity", "rate")}
+    hints = {
+        hint: history.hints.get(hint)
+        for hint in ("initial", "capacity", "rate", "versions", "tolerance", "late")
+    }
     options = {hint: value for hint, value in hints.items() if hint in parameters and value is not None}
     if "largest_first" in parameters and "order" in history.hints:
         options["largest_first"] = history.hints["order"] != "min"

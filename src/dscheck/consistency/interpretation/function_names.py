@@ -11,7 +11,7 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.consistency.interpretation.datatypes import list_fitting_types
+from dscheck.consistency.interpretation.datatypes import is_versioned_kv, list_fitting_types
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL, SET
 from dscheck.specifications.catalogue import DETECTION_ORDER
@@ -53,6 +53,8 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
         for datatype, match in matches
         if len(match) == len(used)
     }
+    if not mappings and is_versioned_kv(history, used):
+        return {name: function.name for name, function in match_functions(used, "versioned-kv").items()}
     # Prefer the types whose own names differ from these only in spelling.
     literal = {
         datatype: mapping

@@ -18,7 +18,13 @@ from dscheck.specifications.equality import is_hashable
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.specification import UNKNOWN, Call, Specification, format_literal
 
-_ANY_SHAPE: Final = (ArgumentKind.NONE, ArgumentKind.VALUE, ArgumentKind.IGNORED, ArgumentKind.TOKEN)
+_ANY_SHAPE: Final = (
+    ArgumentKind.NONE,
+    ArgumentKind.VALUE,
+    ArgumentKind.IGNORED,
+    ArgumentKind.TOKEN,
+    ArgumentKind.FIELDS,  # the checker validates them as it reads them
+)
 _SCATTERED_FIX: Final = (
     "if its parts are in several fields, combine them in a mapping: see {draft_mapping=FILE}"
 )

@@ -13,9 +13,8 @@ from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import has_own_functions
-from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
-from dscheck.specifications.meanings import match_functions, meanings, possible_meanings
+from dscheck.specifications.meanings import fit_one_type, meanings, possible_meanings
 
 MARKERS: Final = {
     **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
@@ -60,7 +59,7 @@ class Functions:
         if letters := {name: _LETTERS[name] for name in declared if name in _LETTERS}:
             names = names.recode(lambda name: letters.get(name, name))
             declared = meanings(names.distinct)
-        is_own, fits = has_own_functions.get(), _fit_one_type(set(names.distinct) - {""})
+        is_own, fits = has_own_functions.get(), fit_one_type(set(names.distinct) - {""})
         is_open = is_own is None and fits and has_value_column
         if fits and not is_own and not is_open:
             return cls(names, declared)
@@ -96,10 +95,6 @@ class Functions:
 def returns_value(function: Function) -> bool:
     """Return whether a shared value column holds this function's result, and the check needs that result."""
     return function.needs_result and function.value_is_result
-
-
-def _fit_one_type(names: set[str]) -> bool:
-    return any(len(match_functions(names, datatype)) == len(names) for datatype in SPECIFICATIONS)
 
 
 def _needs_argument(name: str) -> bool:

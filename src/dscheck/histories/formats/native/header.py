@@ -23,7 +23,7 @@ DATATYPES: Final = (
     "list-append", "append-list", "list", "mixed-objects", "set", "sorted-set", "zset", "stack", "deque",
     "queue", "fifo-queue", "unordered-queue", "bag", "total-queue", "priority-queue",
     "mutex", "lock", "fenced-lock", "owned-lock", "reentrant-lock", "log", "payments",
-    "rate-limiter", "token-bucket", "unique-ids", "sequence",
+    "rate-limiter", "token-bucket", "unique-ids", "sequence", "versioned-kv",
 )  # fmt: skip
 """The built-in data types. A history may also have a user-defined one."""
 
@@ -45,6 +45,9 @@ _HINTS: Final = (
     "order",
     "capacity",
     "rate",
+    "versions",
+    "tolerance",
+    "late",
     "total",
     "negative_balances",
     "partial",
@@ -57,7 +60,7 @@ _HINTS: Final = (
     "whole_final_polls",
     NODE_FAILURES,
 )
-"""The known keys of `hints`. `order` applies to priority queues, `capacity` and `rate` to rate limiters."""
+"""The known keys of `hints`. Those from `order` to `late` are options of data types."""
 _MAX_HEADER_BYTES: Final = 1 << 24
 
 

@@ -12,9 +12,13 @@ from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import Effect
-from dscheck.specifications.meanings import declared_functions, match_functions, meanings, possible_meanings
+from dscheck.specifications.meanings import (
+    declared_functions,
+    fit_one_type,
+    meanings,
+    possible_meanings,
+)
 
 _TRANSACTION_MARKERS: Final = ("begin", "commit", "abort", "rollback")
 _COMMANDS: Final = {
@@ -136,7 +140,7 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
 
 def _fit_to_store(names: set[str]) -> dict[str, str]:
     """Rename functions such as `get` and `insert`, which no one data type has, to those of a store."""
-    if any(len(match_functions(names, datatype)) == len(names) for datatype in SPECIFICATIONS):
+    if fit_one_type(names):
         return {}
     datatype = "bank" if "transfer" in names else "kv"
     store = {one.effect: one.name for one in reversed(declared_functions(datatype).values())}
