@@ -1,0 +1,1 @@
+"""The data type `versioned-kv`."""
