@@ -25,6 +25,7 @@ from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
+from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
@@ -34,6 +35,7 @@ from dscheck.consistency.level_result import (
 )
 from dscheck.consistency.levels import (
     MEASURING_LEVELS,
+    resolve,
     select_strongest,
     select_weakest,
 )
@@ -47,7 +49,7 @@ from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
-from dscheck.specifications.catalogue import by_name, is_own
+from dscheck.specifications.catalogue import by_name, canonical, is_own
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
@@ -137,7 +139,7 @@ def run(
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
             use_own_functions(has_undeclared_functions(request.model)),
         ):
-            history = to_history(source, **request.reader_options)
+            history = _choose_reading(to_history(source, **request.reader_options), request)
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
     on_read(history)
@@ -149,6 +151,21 @@ def run(
         form, lambda all_arguments: _check(history, request, clock, all_arguments=all_arguments)
     )
     return replace(result, seconds=clock.elapsed())
+
+
+def _choose_reading(history: History, request: Request) -> History:
+    """Return the input as a `versioned-kv`, if it has such a reading and the request allows that type."""
+    if history.versioned is None:
+        return history
+    model = request.model
+    if model is None:
+        initial = history.metadata.initial if request.initial is None else request.initial
+        is_linearizability = all(resolve(level)[0] == "linearizable" for level in request.consistency)
+        is_wanted = is_linearizability and initial in (None, UNKNOWN_INITIAL)
+    else:
+        name = model.name if isinstance(model, Specification) else str(model).partition(":")[0]
+        is_wanted = canonical(name) == "versioned-kv"
+    return history.versioned() if is_wanted else replace(history, versioned=None)
 
 
 def _check(history: History, request: Request, clock: Budget, *, all_arguments: bool) -> Verification:

@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import partial
 
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.formatting import plural
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import History
+from dscheck.histories.history import History, change_versioned
 
 
 def with_account(
@@ -26,7 +27,8 @@ def with_account(
     if omissions and warn:
         hints = {**hints, "warnings": [*hints.get("warnings", ()), *map(_format_warning, omissions)]}
     added = Account(guesses=tuple(guesses), left_out=omissions)
-    return replace(history, hints=hints, account=history.account + added)
+    add = partial(with_account, guesses=added.guesses, left_out=omissions, warn=warn)
+    return replace(change_versioned(history, add), hints=hints, account=history.account + added)
 
 
 def count_omission(

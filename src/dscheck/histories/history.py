@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -250,7 +251,11 @@ class History:
     suspects: tuple[Suspect, ...] = ()
     """What the reader did not use, although it could explain a violation."""
     versioned: Callable[[], History] | None = None
-    """Reads the same input as a `versioned-kv`, with the versions and conditions that this history lacks."""
+    """Reads the same input as a `versioned-kv`, with the versions and conditions that this history lacks.
+
+    A reader sets it last. From then on, a change to the history must also go through `change_versioned`, as
+    in `with_account`, or drop this field.
+    """
 
     def __len__(self) -> int:
         return len(self.process)
@@ -309,12 +314,24 @@ class History:
 
     def with_initial(self, initial: Any) -> History:
         """Return the history in which every key starts with this value."""
-        return replace(self, hints={**self.hints, "initial": initial})
+        changed = replace(self, hints={**self.hints, "initial": initial})
+        return change_versioned(changed, partial(History.with_initial, initial=initial))
 
     @property
     def has_keys(self) -> bool:
         """Whether any operation has a key."""
         return bool((self.key != NIL).any())
+
+
+def change_versioned(history: History, change: Callable[[History], History]) -> History:
+    """Return the history with a change to its `versioned` reading, if it has one. The reading stays lazy."""
+    if history.versioned is None:
+        return history
+    return replace(history, versioned=partial(_read_and_change, history.versioned, change))
+
+
+def _read_and_change(read: Callable[[], History], change: Callable[[History], History]) -> History:
+    return change(read())
 
 
 def list_columns(history: History) -> dict[str, Any]:
@@ -332,7 +349,7 @@ def select_rows(history: History, rows: npt.NDArray[Any]) -> History:
         offsets = np.concatenate([[0], np.cumsum(sizes)])
         steps = np.repeat(micro.offsets[:-1][rows] - offsets[:-1], sizes) + np.arange(offsets[-1])
         micro = MicroOperations(offsets, micro.kind[steps], micro.key[steps], micro.value[steps])
-    return replace(history, **columns, micro=micro)
+    return replace(history, **columns, micro=micro, versioned=None)
 
 
 def renumber_positions(history: History) -> History:

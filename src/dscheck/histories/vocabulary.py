@@ -17,7 +17,7 @@ from dscheck.common.account import Guess
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import WrongOption
 from dscheck.histories.formats.function_table import FUNCTION_TABLE, FunctionTable
-from dscheck.histories.history import History
+from dscheck.histories.history import History, change_versioned
 
 Pairs = str | Mapping[Any, str] | None
 """A mapping, or its text form `old=new,old=new`."""
@@ -69,6 +69,7 @@ class Vocabulary:
         numbers = np.array([functions.index(name) for name in names], history.function.dtype)
         if readings := history.other_readings:
             readings = replace(readings, histories=tuple(map(self._rename, readings.histories)))
+        history = change_versioned(history, self._rename)
         return replace(
             history, functions=functions, function=numbers[history.function], other_readings=readings
         )
