@@ -75,7 +75,7 @@ def call(command: Sequence[str], folder: Path | None = None) -> str:
     return done.stdout.strip()
 
 
-def measure(command: Sequence[str]) -> tuple[str, Cost]:
+def measure(command: Sequence[str], exit_codes: Sequence[int] = (0,)) -> tuple[str, Cost]:
     """Run a command, and return its output and its cost."""
     load = os.getloadavg()[0]
     with tempfile.TemporaryFile() as output:  # a pipe could fill up, because it is read only at the end
@@ -91,7 +91,7 @@ def measure(command: Sequence[str]) -> tuple[str, Cost]:
         process.returncode = os.waitstatus_to_exitcode(status)
         output.seek(0)
         printed = output.read().decode()
-    if process.returncode:
+    if process.returncode not in exit_codes:
         raise BenchmarkError(f"{' '.join(command)}: exit code {process.returncode}\n{printed[-2000:]}")
     floor = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     cost = Cost(usage.ru_utime + usage.ru_stime, wall, usage.ru_maxrss * _RSS_UNIT, load, floor * _RSS_UNIT)

@@ -17,6 +17,7 @@ from benchmarks.versioned_kv.workload import Request
 
 FOLDER: Final = "jobs/"
 A, B, C = "jobs/a", "jobs/b", "jobs/c"
+BUSY: Final = "app/0/k0"
 LEASE: Final = 0x7000_0000
 ANY: Final = ("none", *TAGS, *REVISIONS)
 
@@ -133,6 +134,14 @@ def refused_write_applied() -> Script:
     write = ignores("if_absent", put(A, "green", if_absent=True))
     yield replace(write, corrupt=lambda result: without(result, {"version"}) | {"succeeded": False})
     yield get(A)
+
+
+@bug("conditions", ANY, "conditions")
+def stale_read_of_busy_key() -> Script:
+    """Other clients do write this key, but never these values. A search must rule out all their orders."""
+    yield put(BUSY, "red")
+    yield put(BUSY, "green")
+    yield replies(get(BUSY), value="red")
 
 
 @bug("previous", ANY, "previous")

@@ -58,6 +58,8 @@ class Simulation:
         if "watches" in self.settings.parts:
             self._schedule(self._run_watcher("w0"))
             self._schedule(self._run_watcher("w1"))
+        if self.script:
+            self._schedule(self._run_script(self.script()))
         while self._sleeping:
             self._now, _, process = heappop(self._sleeping)
             if (ticks := next(process, None)) is not None:
@@ -75,8 +77,6 @@ class Simulation:
 
     def _begin(self, client: str, request: Request) -> Map:
         self._calls += 1
-        if self.script and self._calls == self.settings.operations // 2:
-            self._schedule(self._run_script(self.script()))
         operation = {
             "process": client,
             "f": request.function,
@@ -142,17 +142,26 @@ class Simulation:
                 argument = selection | {"stream": argument["stream"] + 1, "from": start}
 
     def _run_script(self, script: Script) -> Process:
+        while self._calls < self.settings.operations // 2:
+            yield 8
+        if self.settings.unlogged:
+            yield 40
         result = None
         for turn in count():
             try:
                 step = script.send(result)
             except StopIteration:
-                return
+                break
             if isinstance(step, Request):
                 result = yield from self._call("s0" if step.function == "watch" else f"s{turn % 2}", step)
                 yield 1
             else:
                 yield round(step * SECOND / self.settings.tick)
+        if (
+            self.settings.unlogged
+        ):  # calls may be missing at the edges of such a log, so the script avoids them
+            yield 40
+            yield from self._call("s0", Request("get", {"key": self.workload.keys[0]}))
 
 
 def format_lines(operations: Iterable[Map], **hints: Any) -> Iterator[str]:

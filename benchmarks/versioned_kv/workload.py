@@ -42,6 +42,8 @@ class Settings:
     """The number of distinct values; with 0, each write has its own."""
     unlogged: int = 0
     """The number of calls before the log begins."""
+    lacks: tuple[str, ...] = ()
+    """Fields of arguments that no request has."""
     tick: int = 1_000_000
     """The unit of time in nanoseconds. A call takes 1 to 8 ticks."""
     seed: int = 0
@@ -80,7 +82,8 @@ class Workload:
             self._menu += by_part.get(part, [])
 
     def draw(self) -> Request:
-        return self.random.choice(self._menu)(self.random.choice(self.keys))
+        request = self.random.choice(self._menu)(self.random.choice(self.keys))
+        return request if request.argument.keys().isdisjoint(self.settings.lacks) else self.draw()
 
     def observe(self, request: Request, result: Map) -> None:
         known = request.argument | result

@@ -31,7 +31,7 @@ VARIANTS = [
 class Example(NamedTuple):
     operations: list[Map]
     options: Options
-    is_perturbed: bool
+    is_known_correct: bool
     text: str
 
 
@@ -55,6 +55,8 @@ def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> E
     )
     operations = [deepcopy(operation) for operation in Simulation(settings).run()]
     omit_fields(operations, random)
+    shows_expiry = any("ttl" in fields or "lease" in fields for fields in iter_maps(operations))
+    hides_expiry = unknown_initial and not shows_expiry and ("expiry" in parts or "leases" in parts)
     edits = random.choice([0, 1, 2, 3, 4])
     for _ in range(edits):
         perturb(operations, random)
@@ -63,7 +65,10 @@ def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> E
     written = [shorten(operation) if random.random() < 0.5 else operation for operation in operations]
     limits = {"tolerance": tolerance, "late": {"$float": "inf"} if late == inf else late}
     return Example(
-        operations, options, edits > 0, "".join(format_lines(written, versions=versions, **limits))
+        operations,
+        options,
+        not (edits or hides_expiry),
+        "".join(format_lines(written, versions=versions, **limits)),
     )
 
 

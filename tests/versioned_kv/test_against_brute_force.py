@@ -39,7 +39,7 @@ def test_verdicts_agree(part: str, versions: str, initial: str, tmp_path: Path) 
             holds = is_linearizable(example.operations, example.options, MAX_STATES)
         except TooLargeError:
             continue
-        assert holds or example.is_perturbed, f"brute force rejects a correct run:\n{example.text}"
+        assert holds or not example.is_known_correct, f"brute force rejects a correct run:\n{example.text}"
         expected = "holds" if holds else "violated"
         try:
             assert find_verdict(example, path) == expected

@@ -3,6 +3,7 @@
 //	porcupine rows FILE     "key function argument old result called returned", one operation a line
 //	porcupine etcd FILE...  logs of jepsen.util, one history each; the median and the sum over the files
 //	porcupine kv FILE...    logs of a key-value store, as in its repository
+//	porcupine versioned FILE  a history of benchmarks.versioned_kv without versions
 package main
 
 import (
@@ -31,12 +32,11 @@ type answer struct {
 	result string // "?" if unknown
 }
 
-// A register for each key, with compare-and-swap and string append. The initial value is "nil".
-var register = porcupine.Model{
-	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
+func partitionBy(keyOf func(input interface{}) string) func([]porcupine.Operation) [][]porcupine.Operation {
+	return func(history []porcupine.Operation) [][]porcupine.Operation {
 		byKey := map[string][]porcupine.Operation{}
 		for _, operation := range history {
-			key := operation.Input.(asked).key
+			key := keyOf(operation.Input)
 			byKey[key] = append(byKey[key], operation)
 		}
 		parts := [][]porcupine.Operation{}
@@ -44,8 +44,13 @@ var register = porcupine.Model{
 			parts = append(parts, part)
 		}
 		return parts
-	},
-	Init: func() interface{} { return "nil" },
+	}
+}
+
+// A register for each key, with compare-and-swap and string append. The initial value is "nil".
+var register = porcupine.Model{
+	Partition: partitionBy(func(input interface{}) string { return input.(asked).key }),
+	Init:      func() interface{} { return "nil" },
 	Step: func(state, input, output interface{}) (bool, interface{}) {
 		in, out, now := input.(asked), output.(answer), state.(string)
 		switch in.function {
@@ -163,10 +168,18 @@ func kv(path string) []porcupine.Operation {
 	return history
 }
 
-func check(history []porcupine.Operation) (string, float64, float64) {
+func load(mode, path string) (porcupine.Model, []porcupine.Operation) {
+	if mode == "versioned" {
+		return versioned(path)
+	}
+	readers := map[string]func(string) []porcupine.Operation{"rows": rows, "etcd": etcd, "kv": kv}
+	return register, readers[mode](path)
+}
+
+func check(model porcupine.Model, history []porcupine.Operation) (string, float64, float64) {
 	runtime.GC()
 	before, began := spent(), time.Now()
-	verdict := porcupine.CheckOperationsTimeout(register, history, limit)
+	verdict := porcupine.CheckOperationsTimeout(model, history, limit)
 	return string(verdict), time.Since(began).Seconds(), spent() - before
 }
 
@@ -181,14 +194,13 @@ func spent() float64 {
 
 func main() {
 	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: porcupine rows|etcd|kv FILE...")
+		fmt.Fprintln(os.Stderr, "usage: porcupine rows|etcd|kv|versioned FILE...")
 		os.Exit(2)
 	}
 	times, cpu := []float64{}, 0.0
 	verdicts := map[string]string{}
 	for _, path := range os.Args[2:] {
-		history := map[string]func(string) []porcupine.Operation{"rows": rows, "etcd": etcd, "kv": kv}[os.Args[1]]
-		verdict, wall, used := check(history(path))
+		verdict, wall, used := check(load(os.Args[1], path))
 		times = append(times, wall)
 		cpu += used
 		verdicts[path] = verdict

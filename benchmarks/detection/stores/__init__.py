@@ -1,0 +1,1 @@
+"""Twins for `dscheck verify` on key-value stores with conditions, versions, ranges, expiry and watches."""
