@@ -99,6 +99,23 @@ HISTORIES: dict[str, list[Operation]] = {
     "rate-limiter": [call("allow", 10, True), call("allow", 20, True), call("take", 30, False)],
     "unique-ids": [call("generate", None, number) for number in (7, 3, 5)],
     "sequence": [call("next", None, 1), call("next", None, 4), call("read", None, 4)],
+    "versioned-kv": [
+        call("grant", {"lease": 1}),
+        call("put", {"key": "x", "value": "a", "if_absent": True, "lease": 1}, {"version": 1}),
+        call("cas", ["a", "b"], {"version": 2, "previous": "a"}, "x"),
+        call("get", {"key": "x", "at": 1}, {"value": "a", "writes": 1, "revision": 2}),
+        call("range", {"prefix": "x", "limit": 1}, {"entries": [{"key": "x", "value": "b"}], "more": False}),
+        call(
+            "txn",
+            {"if": [{"key": "x", "version": 1, "is": ">"}], "then": [{"f": "delete", "key": "x"}]},
+            {"succeeded": True, "results": [1]},
+        ),
+    ],
+    "versioned-kv/watch": [
+        call("put", {"key": "x", "value": "a", "ttl": 2}, {"version": 1}),
+        call("get", {"key": "x"}, "a"),
+        call("watch", {"prefix": "x", "from": 1}, [{"key": "x", "value": "a", "version": 1}]),
+    ],
     "rw-register": [*_WRITES, txn(["delete", "y"]), txn(["r", "y", None])],
     "rw-register/scan": [*_WRITES, txn(["scan", "*", {"x": 2, "y": 1}])],
     "list-append": [

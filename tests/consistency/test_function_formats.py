@@ -38,9 +38,11 @@ MODELS = {"bank": "bank:initial={'a': 9, 'b': 9}", "sequence": "sequence:initial
 DATATYPES = [
     name
     for name, cls in SPECIFICATIONS.items()
-    if all(function.argument is not ArgumentKind.STEPS for function in cls.declarations)
+    if all(
+        function.argument not in (ArgumentKind.STEPS, ArgumentKind.FIELDS) for function in cls.declarations
+    )
 ]
-"""Transactions have columns of their own, which the tests of each format cover."""
+"""Transactions and fields have columns of their own, which the tests of each format cover."""
 NAMES = [
     (datatype, name)
     for datatype in DATATYPES

@@ -33,7 +33,7 @@ def run(specification: Specification, operations: list[CallTuple]) -> Any:
 
 def test_data_types_accept_or_reject_an_initial_value() -> None:
     assert INITIAL_VALUES.keys() == SPECIFICATIONS.keys() - {
-        *("rate-limiter", "unique-ids", "log", "payments", "owned-lock", "reentrant-lock")
+        *("rate-limiter", "unique-ids", "log", "payments", "owned-lock", "reentrant-lock", "versioned-kv")
     }
     with pytest.raises(DscheckError, match="starts full"):
         by_name("rate-limiter:initial=3")

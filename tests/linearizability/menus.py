@@ -130,6 +130,13 @@ MENUS: dict[str, list[tuple[str, Any, Any]]] = {
     ],
     "unique-ids": [("generate", None, 1), ("generate", None, 2), ("generate", None, "2")],
     "sequence": [("next", None, 1), ("next", None, 2), ("read", None, 1), ("read", None, 2)],
+    "versioned-kv": [
+        ("put", {"key": "a", "value": 1, "if_absent": True}, True),
+        ("cas", {"key": "a", "value": 2, "if_value": 1}, False),
+        ("txn", {"then": ({"f": "delete", "key": "a"}, {"f": "put", "key": "b", "value": 2})}, True),
+        ("get", {"key": "a"}, 1),
+        ("range", {"prefix": ""}, ("b",)),
+    ],
 }
 OPTIONS: dict[str, dict[str, Any]] = {"bank": {"initial": {"a": 2, "b": 0}}}
 """The options that the specifications need for these operations."""

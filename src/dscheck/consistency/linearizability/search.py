@@ -13,6 +13,7 @@ from dscheck.consistency.linearizability.transition_table import EncodedCalls, T
 from dscheck.histories.history import NEVER, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.specification import Call
+from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 _LATEST = NEVER
 
@@ -51,6 +52,11 @@ class HistorySearch:
 
         Raises DscheckError for unknown functions, and OutOfTimeError if the time limit is reached.
         """
+        if isinstance(full_table.specification, VersionedKeyValue):
+            from dscheck.consistency.linearizability.whole_store import prepare_store
+
+            history, specification = prepare_store(history, full_table.specification)
+            full_table = TransitionTable(specification)
         return cls._encode(full_table.restrict_to(history), history, full_table, limits)
 
     def with_full_table(self, limits: Limits) -> HistorySearch:

@@ -10,6 +10,7 @@ from dscheck.consistency.interpretation.acknowledgements import list_result_kind
 from dscheck.histories.history import FAIL
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
+from dscheck.specifications.versioned_kv import VersionedKeyValue, fields
 from dscheck.testing.strategies.configurations import ConfigurationSet
 from dscheck.testing.strategies.requests import takes_no_argument
 from dscheck.testing.strategies.simulation import NORMAL, Handling, Request, Simulation
@@ -40,6 +41,7 @@ UNOBSERVABLE: Final[dict[str, tuple[str, ...]]] = {
         "set",
         "rate-limiter",
         "payments",
+        "versioned-kv",
     ),
 }
 """The data types in which an anomaly has no provable effect.
@@ -104,6 +106,9 @@ def _generate_probes(
     A stale read leaves the state intact, so its probes must be stale too.
     """
     handling = mishandled.handling if mishandled.handling.is_stale else NORMAL
+    if isinstance(specification, VersionedKeyValue):
+        yield Request("range", fields(prefix=""), handling=handling)
+        return
     if "txn" in specification.functions:
         keys = dict.fromkeys(key for _, key, _ in mishandled.argument)
         yield Request("txn", tuple(("r", key, None) for key in keys), handling=handling)

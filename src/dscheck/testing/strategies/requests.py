@@ -15,6 +15,8 @@ from dscheck.specifications.catalogue import DETECTION_ORDER
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.specification import Specification
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+from dscheck.testing.strategies import versioned_kv
 from dscheck.testing.strategies.simulation import NORMAL, VALID_HANDLINGS, Handling, Request
 
 Arguments = Mapping[str, st.SearchStrategy[Any]]
@@ -60,7 +62,7 @@ def requests(
     datatype: str, specification: Specification, user_arguments: Arguments, keys: Sequence[Any], clients: int
 ) -> st.SearchStrategy[Request]:
     """Return a strategy for one request. Most requests are handled normally."""
-    if "txn" in specification.functions:
+    if "txn" in specification.functions and not isinstance(specification, VersionedKeyValue):
         steps = product(("r", _WRITE_KINDS.get(datatype, "w")), ("x", "y", "z"), (None,))
         transactions = st.lists(st.sampled_from(list(steps)), min_size=1, max_size=4).map(tuple)
         calls = [st.tuples(st.just("txn"), transactions)]
@@ -93,7 +95,7 @@ def normalize_requests(requests: Iterable[Request]) -> list[Request]:
     for request in requests:
         if request.handling.outcome == INFO and next(indeterminate_count) > _MAX_INDETERMINATE:
             request = request._replace(handling=NORMAL)
-        if request.function == "txn":
+        if request.function == "txn" and isinstance(request.argument, tuple):
             steps = (
                 (kind, key, None if kind == "r" else next(unique_values)) for kind, key, _ in request.argument
             )
@@ -127,6 +129,8 @@ def _resolve_arguments(specification: Specification, user_arguments: Arguments) 
 
     Raises DscheckError if a function has neither.
     """
+    if isinstance(specification, VersionedKeyValue):
+        return {**versioned_kv.ARGUMENTS, **user_arguments}
     strategies = {**_BY_NAME, **_list_strategies(specification), **user_arguments}
     missing = [name for name in specification.functions if name not in strategies]
     if missing:

@@ -12,6 +12,8 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+from dscheck.testing.strategies import versioned_kv
 
 _ARBITRARY_RESULT: Final = "anything"
 """If a specification accepts this, it ignores the result."""
@@ -49,6 +51,12 @@ def compute_successors(specification: Specification, state: Any, call: Call) -> 
 
 def list_responses(specification: Specification, state: Any, request: Call) -> list[Response]:
     """Return the allowed responses to a request. None is a result only if there is no other."""
+    if isinstance(specification, VersionedKeyValue) and request.function in VersionedKeyValue.functions:
+        return [
+            Response(result, successor)
+            for result in versioned_kv.list_results(specification, state, request)
+            for successor in compute_successors(specification, state, replace(request, result=result))
+        ]
     if request.function == "txn":
         return [_run_transaction(specification, state, request.argument)]
     if request.function == "generate":

@@ -12,6 +12,7 @@ from dscheck.histories.building import Builder, Micro
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.specification import UNKNOWN, Call, Specification
+from dscheck.specifications.versioned_kv.maps import thaw
 from dscheck.testing.strategies.configurations import ConfigurationSet
 from dscheck.testing.strategies.results import Response, list_responses
 
@@ -184,7 +185,9 @@ class Simulation:
             request, result, _, _, process = self.operations[index]
             is_transaction = datatype in TRANSACTIONS
             if is_invocation:
-                invocation = {"micro": request.argument} if is_transaction else {"argument": request.argument}
+                invocation = (
+                    {"micro": request.argument} if is_transaction else {"argument": thaw(request.argument)}
+                )
                 rows[index] = builder.invoke(process, request.function, key=request.key, **invocation)
                 continue
             outcome = request.handling.outcome

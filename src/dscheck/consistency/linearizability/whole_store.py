@@ -1,0 +1,34 @@
+"""Prepare a history of a versioned-kv for the general search, in which the whole store is one object."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from dscheck.common.errors import DscheckError
+from dscheck.histories.history import FAIL, History
+from dscheck.histories.values import NIL
+from dscheck.specifications.specification import UNKNOWN, Call
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+from dscheck.specifications.versioned_kv.calls import ParsedCall, expand_argument
+
+
+def prepare_store(history: History, specification: VersionedKeyValue) -> tuple[History, VersionedKeyValue]:
+    """Return the history with its keys in the arguments, and the specification for its calls.
+
+    Raises HistoryError at a call that is malformed, or not sequential.
+    """
+    arguments, calls = history.argument.copy(), []
+    for row in np.flatnonzero(history.outcome != FAIL).tolist():
+        operation = history.operation(row)
+        result = operation.result if operation.outcome == "ok" else UNKNOWN
+        try:
+            argument = expand_argument(operation.function, operation.argument, operation.key)
+            if operation.function in VersionedKeyValue.functions:
+                calls.append(ParsedCall(Call(operation.function, argument, result)))
+        except DscheckError as error:
+            raise history.error_at(row, str(error)) from error
+        arguments[row] = history.values.code(argument)
+    keyless = replace(history, key=np.full(len(history), NIL), argument=arguments)
+    return keyless, specification.for_history(calls)

@@ -1,0 +1,148 @@
+"""The key-value store with conditions, versions and ranges. docs/reference/versioned-kv.md defines it."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Sequence
+from copy import copy
+from functools import cached_property
+from math import inf
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
+from dscheck.specifications.numbers import is_number
+from dscheck.specifications.register import CAS
+from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification, format_literal
+from dscheck.specifications.versioned_kv.maps import Fields, fields
+
+if TYPE_CHECKING:  # most runs only need the declarations
+    from dscheck.specifications.versioned_kv.calls import ParsedCall
+    from dscheck.specifications.versioned_kv.choices import Choices
+
+VERSIONS: Final = ("tags", "reusable", "revisions", "consecutive")
+
+
+def _declare(effect: Effect, name: str, *synonyms: Any, result: ResultKind = ResultKind.FIELDS) -> Function:
+    return Function(name, synonyms, argument=ArgumentKind.FIELDS, result=result, effect=effect)
+
+
+class VersionedKeyValue(Specification):
+    """A whole store, such as etcd or S3. Arguments and results are maps: dicts, or `fields` in a model.
+
+    `step` raises DscheckError for watches and non-atomic ranges, which are not sequential. It has no clock,
+    so it accepts a `ttl` only with `tolerance="inf"`, where expiry may come at any moment, or never.
+
+    Args:
+        initial: Only None: the store is empty at first.
+        versions: "tags", "reusable", "revisions" or "consecutive". For a history, the default is inferred.
+        tolerance: The seconds by which a key or a lease may expire early.
+        late: The seconds by which it may expire late; by default, `tolerance`.
+        known_versions: For a model, all versions that its calls can mention.
+    """
+
+    name = "versioned-kv"
+    declarations = (
+        _declare(Effect.READ, "get", "read", "r", "load", "lookup", "find", result=ResultKind.VALUE_OR_NIL),
+        _declare(Effect.WRITE, "put", "set", "write", "w", "store"),
+        _declare(Effect.WRITE, "cas", *CAS.synonyms),
+        _declare(Effect.REMOVE, "delete", "del", "remove"),
+        _declare(Effect.READ, "range", "list", "scan", result=ResultKind.VALUE),
+        _declare(Effect.UPDATE, "txn"),
+        _declare(Effect.UPDATE, "expire"),
+        _declare(Effect.UPDATE, "grant", "lease_grant"),
+        _declare(Effect.UPDATE, "renew", "keep_alive", "lease_keep_alive"),
+        _declare(Effect.REMOVE, "revoke", "lease_revoke"),
+        _declare(Effect.UPDATE, "compact"),
+        _declare(Effect.READ, "watch", result=ResultKind.VALUE),
+    )
+    keyed = False
+
+    def __init__(
+        self,
+        initial: Any = None,
+        versions: str | None = None,
+        tolerance: float | str = 1.0,
+        late: float | str | None = None,
+        *,
+        known_versions: Iterable[Hashable] = (),
+    ) -> None:
+        if initial is not None:
+            raise DscheckError(
+                f"a versioned-kv is empty at first, so it cannot have the initial value "
+                f"{format_literal(initial)}: record a put of each key as the first operations"
+            )
+        if versions is not None and versions not in VERSIONS:
+            raise DscheckError(
+                f"the option versions must be one of {', '.join(VERSIONS)}, not {format_literal(versions)}"
+            )
+        self.beginning = initial
+        self.versions = versions
+        self.tolerance = _parse_seconds("tolerance", tolerance)
+        self.late = self.tolerance if late is None else _parse_seconds("late", late)
+        self._known_versions = tuple(known_versions)
+        if self._known_versions and versions is None:
+            raise DscheckError(f"known_versions needs the option versions: one of {', '.join(VERSIONS)}")
+
+    @cached_property
+    def choices(self) -> Choices:
+        """The versions and other choices of the store that `step` tries."""
+        from dscheck.specifications.versioned_kv.choices import Choices
+
+        return Choices.for_model(self.versions or "tags", self._known_versions)
+
+    def for_history(self, calls: Sequence[ParsedCall]) -> VersionedKeyValue:
+        """Return a copy whose `step` tries all the choices that these calls can distinguish."""
+        from dscheck.specifications.versioned_kv.choices import Choices
+
+        fitted = copy(self)
+        fitted.choices = Choices.for_history(self.versions, calls)
+        return fitted
+
+    def initial(self) -> Hashable:
+        from dscheck.specifications.versioned_kv.store import Store
+
+        return Store(is_new=self.versions == "consecutive")
+
+    def step(self, state: Any, call: Call) -> Any:
+        from dscheck.specifications.versioned_kv.execution import Execution
+
+        stores = Execution(self._parse(call), self.choices).list_successors(state)
+        if len(stores) > 1:
+            return OneOf(stores)
+        return stores[0] if stores else REFUSED
+
+    def validate_call(self, call: Call) -> str | None:
+        if call.function in VersionedKeyValue.functions:
+            try:
+                self._parse(call)
+            except DscheckError as error:
+                return str(error)
+        return None
+
+    def is_pure(self, call: Call) -> bool:
+        """A step includes what the store did by itself before the call, so a read may change the state."""
+        return call.function in self.pure and not self.choices.has_revisions and self.tolerance < inf
+
+    def describe(self, state: Any) -> str:
+        return str(state.describe())
+
+    def _parse(self, call: Call) -> ParsedCall:
+        from dscheck.specifications.versioned_kv.calls import ParsedCall
+
+        parsed = ParsedCall(call)
+        self.choices.check(parsed)
+        if parsed.list_values("ttl") and min(self.tolerance, self.late) < inf:
+            raise DscheckError(
+                f"{call.function} has a ttl, but this check has no clock: to allow expiry at any moment, set "
+                "the options tolerance and late of versioned-kv to inf"
+            )
+        return parsed
+
+
+def _parse_seconds(option: str, value: Any) -> float:
+    if value in ("inf", inf) or (is_number(value) and value >= 0):
+        return float(value)
+    raise DscheckError(f"the option {option} must be 0 or more seconds, or inf, not {format_literal(value)}")
+
+
+__all__ = ["Fields", "VersionedKeyValue", "fields"]

@@ -1,0 +1,231 @@
+"""Expand the short forms of a call, and validate its fields."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.equality import same
+from dscheck.specifications.numbers import is_number
+from dscheck.specifications.specification import UNKNOWN, Call, format_literal
+from dscheck.specifications.versioned_kv.maps import Fields
+
+Map = dict[str, Any]
+
+_ENTRY: Final = ("value", "exists", "version", "created", "writes")
+_CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
+_SELECTION: Final = ("key", "keys", "prefix", "start", "end")
+_ARGUMENTS: Final = {
+    "get": ("key", "at"),
+    "put": ("key", "value", *_CONDITIONS, "ttl", "lease"),
+    "delete": (*_SELECTION, *_CONDITIONS),
+    "range": (*_SELECTION, "limit", "at", "atomic"),
+    "txn": ("if", "then", "else"),
+    "expire": ("key", "ttl"),
+    "grant": ("lease", "ttl"),
+    "renew": ("lease", "ttl"),
+    "revoke": ("lease",),
+    "compact": ("at",),
+}
+_REQUIRED: Final = {
+    "get": "key",
+    "put": "key",
+    "expire": "key",
+    "renew": "lease",
+    "revoke": "lease",
+    "compact": "at",
+}
+_RESULTS: Final = {
+    "get": (*_ENTRY, "error"),
+    "put": ("succeeded", "version", "previous", "error"),
+    "delete": ("succeeded", "count", "previous"),
+    "range": ("entries", "count", "more", "error"),
+    "txn": ("succeeded", "results"),
+    "expire": ("succeeded",),
+    "grant": ("succeeded", "lease", "ttl"),
+    "renew": ("succeeded",),
+    "revoke": ("succeeded",),
+    "compact": ("error",),
+}
+_NULL_MEANS_ABSENT: Final = ("previous", "if_value", "value")
+_NOT_IN_STEPS: Final = {*_CONDITIONS, "ttl", "revision", "error"}
+
+
+class ParsedCall:
+    """A call whose argument and result are maps. Creating one raises DscheckError if it is malformed."""
+
+    def __init__(self, call: Call) -> None:
+        self._fields: list[tuple[str, Any]] = []
+        self.function = "put" if call.function == "cas" else call.function
+        self.argument = self._parse_argument(self.function, expand_argument(call.function, call.argument))
+        self.result: Map | None = None
+        """None if it is unknown."""
+        if call.result is not UNKNOWN:
+            self.result = self._parse_result(self.function, self.argument, call.result)
+
+    def list_values(self, *names: str) -> list[Any]:
+        """Return the values of the fields with these names, at every depth."""
+        return [value for name, value in self._fields if name in names and value is not None]
+
+    def _parse_map(self, what: str, value: Any, allowed: tuple[str, ...]) -> Map:
+        parsed = {}
+        for name, item in _require_map(what, value).items():
+            if name not in allowed:
+                raise DscheckError(f"{what} has no field {format_literal(name)}; it has {', '.join(allowed)}")
+            if item is not None and (expected := _check_type(name, item)):
+                raise DscheckError(f"in {what}, {name} must be {expected}, not {format_literal(item)}")
+            if item is not None or name in _NULL_MEANS_ABSENT:
+                parsed[name] = item
+        self._fields += parsed.items()
+        return parsed
+
+    def _parse_argument(self, function: str, given: Map) -> Map:
+        if function == "watch" or given.get("atomic") is False:
+            raise DscheckError(
+                f"this {function} does not take effect at one moment, so only the linearizability check of a "
+                "history with the built-in versioned-kv supports it: use that, or leave the call out"
+            )
+        what = f"the argument of {function}"
+        argument = self._parse_map(what, given, _ARGUMENTS[function])
+        required = "key" if _is_conditional(argument) else _REQUIRED.get(function)
+        if required and required not in argument:
+            raise DscheckError(f"{what} needs the field {required}")
+        selectors = [name for name in _SELECTION if name in argument]
+        if len(selectors) > 1 and selectors != ["start", "end"]:
+            raise DscheckError(f"{what} can have only one of {', '.join(selectors)}")
+        if function == "put" and "ttl" in argument and "lease" in argument:
+            raise DscheckError(f"{what} can have only one of ttl, lease")
+        if function == "txn":
+            argument["if"] = [self._parse_comparison(one) for one in argument.get("if", ())]
+            for branch in ("then", "else"):
+                argument[branch] = [self._parse_step(step) for step in argument.get(branch, ())]
+        return argument
+
+    def _parse_comparison(self, given: Any) -> tuple[Any, str, str, Any]:
+        """Return the key, the field, the relation and the operand."""
+        comparison = self._parse_map("a comparison", given, ("key", "is", *_ENTRY))
+        names, relation = [name for name in _ENTRY if name in comparison], comparison.get("is", "=")
+        if "key" not in comparison or len(names) != 1:
+            raise DscheckError(f"a comparison needs a key and one of {', '.join(_ENTRY)}")
+        relations = ("=", "!=") if names[0] in ("value", "exists") else ("=", "!=", "<", ">")
+        if relation not in relations:
+            raise DscheckError(f"{names[0]} is compared with {' or '.join(relations)}, not {relation!r}")
+        return comparison["key"], names[0], relation, comparison[names[0]]
+
+    def _parse_step(self, given: Any) -> tuple[str, Map]:
+        step = _require_map("a step of txn", given)
+        function = step.pop("f", None)
+        if function not in ("get", "range", "put", "delete"):
+            raise DscheckError(
+                f"the f of a step must be get, range, put or delete, not {format_literal(function)}"
+            )
+        return function, _check_step(self._parse_argument(function, step))
+
+    def _parse_result(self, function: str, argument: Map, given: Any) -> Map:
+        what = f"the result of {function}"
+        result = self._parse_map(
+            what, _expand_result(function, argument, given), (*_RESULTS[function], "revision")
+        )
+        errors = ("no-lease",) if function == "put" else ("compacted", "future")
+        if "error" in result and result["error"] not in errors:
+            raise DscheckError(f"in {what}, error must be {' or '.join(errors)}, not {result['error']!r}")
+        if argument.get("if") and "succeeded" not in result:
+            raise DscheckError(f"{what} needs the field succeeded, because there are comparisons")
+        if "succeeded" in _RESULTS[function] and "error" not in result:
+            result.setdefault("succeeded", True)
+        if "previous" in result:
+            if "key" not in argument:
+                raise DscheckError(f"{what} can have previous only for one key")
+            result["previous"] = self._parse_map("an entry", _wrap("value", result["previous"]), _ENTRY)
+        if "entries" in result:
+            entries = [
+                self._parse_map("an entry", _wrap("key", one), ("key", *_ENTRY)) for one in result["entries"]
+            ]
+            if not all("key" in entry for entry in entries):
+                raise DscheckError(f"in {what}, each entry needs the field key")
+            result["entries"] = entries
+        if "results" in result:
+            steps = argument["then" if result["succeeded"] else "else"]
+            if len(steps) != len(result["results"]):
+                raise DscheckError(f"{what} needs as many results as there were steps: {len(steps)}")
+            result["results"] = [
+                _check_step(self._parse_result(name, step, one))
+                for (name, step), one in zip(steps, result["results"], strict=True)
+            ]
+        return result
+
+
+def expand_argument(function: str, argument: Any, key: Any = None) -> Map:
+    """Return an argument as a map, which includes the operation's key if it has one."""
+    if function == "cas" and not isinstance(argument, dict | Fields):
+        if not isinstance(argument, tuple) or len(argument) != 2:
+            raise DscheckError(f"cas needs [old, new] or a map, not {format_literal(argument)}")
+        argument = {"if_value": argument[0], "value": argument[1]}
+    expanded = {} if argument is None else _wrap("value", argument)
+    if key is None:
+        return expanded
+    if expanded.get("key") is not None and not same(expanded["key"], key):
+        raise DscheckError(
+            f"{function} has two keys, {format_literal(key)} and {format_literal(expanded['key'])}"
+        )
+    return expanded | {"key": key}
+
+
+def _expand_result(function: str, argument: Map, result: Any) -> Any:
+    match function, result:
+        case "get", _:
+            return _wrap("value", result)
+        case "range", tuple():
+            return {"entries": result}
+        case ("compact", True) | (_, None | "OK"):
+            return {}
+        case "delete", False if not _is_conditional(argument):
+            return {"count": 0}
+        case _, bool():
+            return {"succeeded": result}
+        case "delete", int():
+            return {"count": result, "succeeded": result > 0 or not _is_conditional(argument)}
+    return result
+
+
+def _is_conditional(argument: Map) -> bool:
+    return bool(
+        argument.get("if_absent")
+        or argument.get("if_present")
+        or argument.keys() & {"if_value", "if_version"}
+    )
+
+
+def _check_step(parsed: Map) -> Map:
+    if forbidden := parsed.keys() & _NOT_IN_STEPS:
+        raise DscheckError(f"a step of txn cannot have the field {min(forbidden)}")
+    return parsed
+
+
+def _check_type(name: str, value: Any) -> str | None:
+    """Return what a field must be, if it is something else."""
+    match name:
+        case "if_absent" | "if_present" | "atomic" | "succeeded" | "more" | "exists":
+            return None if isinstance(value, bool) else "true or false"
+        case "at" | "limit" | "count" | "revision" | "created" | "writes":
+            return None if type(value) is int and value >= 0 else "an integer of 0 or more"
+        case "keys" | "entries" | "if" | "then" | "else" | "results":
+            return None if isinstance(value, tuple) else "a list"
+        case "ttl":
+            return None if is_number(value) and value >= 0 else "0 or more seconds"
+        case "prefix":
+            return None if isinstance(value, str) else "a string"
+    return None
+
+
+def _wrap(name: str, value: Any) -> Map:
+    """Return a copy of a map, or else a map with the value as its only field."""
+    if hasattr(value, "_fields"):
+        raise DscheckError(f"{value!r} may be a map or a {name}: write fields(...), or fields({name}=...)")
+    return _require_map(name, value) if isinstance(value, dict | Fields) else {name: value}
+
+
+def _require_map(what: str, value: Any) -> Map:
+    if not isinstance(value, dict | Fields):
+        raise DscheckError(f"{what} must be a map, not {format_literal(value)}")
+    return dict(value.pairs if isinstance(value, Fields) else value)

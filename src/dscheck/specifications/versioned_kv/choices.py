@@ -1,0 +1,115 @@
+"""The finitely many choices that stand for all that a store may make.
+
+A store chooses versions and lease ids, and a `put` may write an unknown value. Calls can distinguish only
+those that they mention, so it is enough to try these, and one that no call mentions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Final, TypeVar
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.equality import same, typed_key
+from dscheck.specifications.specification import format_literal
+from dscheck.specifications.versioned_kv.calls import ParsedCall
+
+T = TypeVar("T")
+_WITH_REVISIONS: Final = ("revisions", "consecutive")
+_REVISION_FIELDS: Final = ("revision", "created", "at")
+_VERSION_FIELDS: Final = ("version", "if_version", *_REVISION_FIELDS)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Choices:
+    """What the calls of one history or model can distinguish."""
+
+    rule: str
+    """The option `versions`."""
+    versions: tuple[Any, ...]
+    values: tuple[Any, ...] | None = None
+    """None in a model, whose values are not known in advance."""
+    leases: tuple[Any, ...] = ()
+    max_changes: int
+    """How far below a mentioned revision the first one may be."""
+    max_writes: int
+    reads_past: bool
+
+    @classmethod
+    def for_model(cls, rule: str, versions: tuple[Any, ...]) -> Choices:
+        if rule not in _WITH_REVISIONS:
+            return cls(rule=rule, versions=versions, max_changes=0, max_writes=0, reads_past=False)
+        last = max(map(_require_revision, versions), default=0)
+        return cls(
+            rule=rule, versions=tuple(range(last + 1)), max_changes=last, max_writes=last, reads_past=True
+        )
+
+    @classmethod
+    def for_history(cls, rule: str | None, calls: Sequence[ParsedCall]) -> Choices:
+        def collect(*names: str) -> tuple[Any, ...]:
+            return deduplicate(value for call in calls for value in call.list_values(*names))
+
+        versions = collect(*_VERSION_FIELDS)
+        if rule is None and collect(*_REVISION_FIELDS):
+            rule = "revisions"
+        elif rule is None:
+            rule = "reusable" if all(str(version).isdecimal() for version in versions) else "tags"
+        return cls(
+            rule=rule,
+            versions=versions,
+            values=collect("value", "if_value"),
+            leases=collect("lease"),
+            max_changes=len(calls) + sum(len(call.list_values("ttl")) for call in calls),
+            max_writes=max(collect("writes"), default=0),
+            reads_past=bool(collect("at")),
+        )
+
+    @property
+    def has_revisions(self) -> bool:
+        return self.rule in _WITH_REVISIONS
+
+    @cached_property
+    def last_revision(self) -> int:
+        """The revision that also stands for all later ones."""
+        return max(self.versions, default=0) + 1 if self.has_revisions else 0
+
+    def list_revisions(self, distance: int) -> list[int]:
+        """Return 0, the mentioned revisions, and those at most `distance` below one of them."""
+        revisions = [0]
+        for mentioned in sorted(self.versions):
+            revisions += range(max(mentioned - distance, revisions[-1] + 1), mentioned + 1)
+        return revisions
+
+    def check(self, call: ParsedCall) -> None:
+        """Raise DscheckError if the call does not fit the rule, or needs other choices."""
+        orders_versions = any(
+            name == "version" and relation in ("<", ">")
+            for _, name, relation, _ in call.argument.get("if", ())
+        )
+        if not self.has_revisions and (orders_versions or call.list_values(*_REVISION_FIELDS)):
+            raise DscheckError(
+                f"this {call.function} needs revisions: set versions to revisions or consecutive"
+            )
+        for version in call.list_values(*_VERSION_FIELDS):
+            if self.has_revisions:
+                _require_revision(version)
+            if not any(same(version, known) for known in self.versions):
+                raise DscheckError(
+                    f"{call.function} has the version {format_literal(version)}, which is not in "
+                    "known_versions: list all that occur, as in "
+                    'VersionedKeyValue(versions="revisions", known_versions=range(5))'
+                )
+        if (writes := max(call.list_values("writes"), default=0)) > self.max_writes:
+            raise DscheckError(f"counting {writes} writes needs revisions, and known_versions up to {writes}")
+
+
+def _require_revision(version: Any) -> int:
+    if type(version) is not int or version < 0:
+        raise DscheckError(f"a revision must be an integer of 0 or more, not {format_literal(version)}")
+    return version
+
+
+def deduplicate(values: Iterable[T]) -> tuple[T, ...]:
+    return tuple({typed_key(value): value for value in values}.values())

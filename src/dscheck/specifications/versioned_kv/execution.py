@@ -1,0 +1,223 @@
+"""The sequential definition of versioned-kv: what a call may return, and what it does to the store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.equality import same, sort_canonically, typed_key
+from dscheck.specifications.versioned_kv.calls import Map, ParsedCall
+from dscheck.specifications.versioned_kv.choices import Choices, deduplicate
+from dscheck.specifications.versioned_kv.store import OTHER, Entry, Lease, Store
+
+Outcome = tuple[Map, Store]
+"""A result with all its fields, and the store afterwards."""
+_MAX_EXPIRY_STATES: Final = 10_000
+
+
+class Execution:
+    """All the ways in which one call can run."""
+
+    def __init__(self, call: ParsedCall, choices: Choices) -> None:
+        self._call, self._choices = call, choices
+        self._recorded = call.result or {}
+
+    def list_successors(self, store: Store) -> tuple[Store, ...]:
+        """Return the stores that the call can leave, given its result."""
+        recorded = self._call.result
+        outcomes = self.iter_outcomes(store)
+        return deduplicate(
+            after for result, after in outcomes if recorded is None or _matches(recorded, result)
+        )
+
+    def iter_outcomes(self, store: Store) -> Iterator[Outcome]:
+        for before in self._let_time_pass(store):
+            for result, changed in self._run(before, self._call.function, self._call.argument):
+                after = self._commit(changed)
+                yield result | {"revision": after.revision}, after
+
+    def _let_time_pass(self, store: Store) -> Iterator[Store]:
+        """Yield what the store may become by itself, as its revision rises and as keys and leases expire."""
+        stores: Sequence[Store] = [store]
+        if store.is_new:
+            first_revisions = self._choices.list_revisions(self._choices.max_changes)
+            stores = [
+                store._replace(revision=first, is_new=False)
+                for first in (*first_revisions, self._choices.last_revision)
+            ]
+        rises = self._list_rises(store)
+        while stores:
+            risen = [one._replace(revision=to) for one in stores for to in rises if to > one.revision]
+            stores = deduplicate([*stores, *risen])
+            yield from stores
+            if len(stores) * len(stores[0].list_expiries()) > _MAX_EXPIRY_STATES:
+                raise DscheckError("too many keys and leases have a ttl to try all their expiries: use fewer")
+            stores = deduplicate(self._commit(after) for one in stores for after in one.list_expiries())
+
+    def _list_rises(self, store: Store) -> list[int]:
+        """Return the revisions to which the store may rise before the call, without those that can wait."""
+        call, recorded = self._call, self._recorded
+        if self._choices.rule != "revisions":
+            return []
+        if call.result is not None and not store.list_expiries():
+            if "revision" in recorded:
+                return [recorded["revision"] - 1, recorded["revision"]]
+            if call.function == "put" and "version" in recorded:
+                return [recorded["version"] - 1]
+            if call.function in ("get", "range") and "at" not in call.argument:
+                return []
+        return self._choices.list_revisions(1)
+
+    def _next_revision(self, store: Store) -> int:
+        return min(store.revision + 1, self._choices.last_revision)
+
+    def _commit(self, store: Store) -> Store:
+        """Give the changes of one operation or expiry their revision."""
+        if not store.is_dirty:
+            return store
+        store = store._replace(revision=self._next_revision(store), is_dirty=False)
+        if self._choices.reads_past and store.revision < self._choices.last_revision:
+            return store._replace(snapshots=(*store.snapshots, (store.revision, store.entries)))
+        return store
+
+    def _run(self, store: Store, function: str, argument: Map) -> Iterator[Outcome]:
+        match function:
+            case "get" | "range":
+                yield _read(store, function, argument), store
+            case "put":
+                yield from self._put(store, argument)
+            case "delete":
+                previous = store.get(argument.get("key"))
+                succeeded = self._meets_conditions(previous, argument)
+                deleted = store.select(argument) if succeeded else []
+                result = {"succeeded": succeeded, "count": len(deleted), "previous": previous.to_map()}
+                yield result, store.delete(deleted)
+            case "txn":
+                succeeded = all(self._compare(store.get(key), *test) for key, *test in argument["if"])
+                for results, after in self._run_steps(store, argument["then" if succeeded else "else"]):
+                    yield {"succeeded": succeeded, "results": results}, after
+            case "expire":
+                entry = store.get(argument["key"])._replace(lease=None, has_ttl="ttl" in argument)
+                yield {"succeeded": entry.exists}, store.with_entry(entry) if entry.exists else store
+            case "grant":
+                yield from self._grant(store, argument | self._recorded)
+            case "renew":
+                if lease := store.find_lease(argument["lease"]):
+                    store = store.with_lease(
+                        lease._replace(has_ttl=lease.was_granted_ttl or "ttl" in argument)
+                    )
+                yield {"succeeded": lease is not None}, store
+            case "revoke":
+                yield (
+                    {"succeeded": store.find_lease(argument["lease"]) is not None},
+                    store.revoke(argument["lease"]),
+                )
+            case "compact" if store.compacted < argument["at"] <= store.revision:
+                yield {}, store._replace(compacted=argument["at"])
+            case "compact":
+                yield {"error": "future" if argument["at"] > store.revision else "compacted"}, store
+
+    def _run_steps(self, store: Store, steps: list[tuple[str, Map]]) -> list[tuple[tuple[Map, ...], Store]]:
+        runs: list[tuple[tuple[Map, ...], Store]] = [((), store)]
+        for function, argument in steps:
+            runs = [
+                ((*results, result), after)
+                for results, before in runs
+                for result, after in self._run(before, function, argument)
+                if "error" not in result
+            ]
+        return runs
+
+    def _put(self, store: Store, argument: Map) -> Iterator[Outcome]:
+        old, lease = store.get(argument["key"]), argument.get("lease")
+        refusal = {"succeeded": False, "previous": old.to_map()}
+        if lease is not None and store.find_lease(lease) is None:
+            yield refusal | {"error": "no-lease"}, store
+            return
+        if not self._meets_conditions(old, argument):
+            yield refusal, store
+            return
+        created = old.created or self._next_revision(store)
+        writes = min(old.writes, self._choices.max_writes) + 1
+        for value in self._list_values(argument):
+            for version in self._list_versions(store, old, value):
+                entry = Entry(old.key, value, version, created, writes, lease, "ttl" in argument)
+                after = store.with_entry(entry)._replace(is_dirty=True)
+                if self._choices.rule == "tags" and version is not OTHER:
+                    tagged = deduplicate([*store.tagged, Entry(old.key, value, version)])
+                    after = after._replace(tagged=sort_canonically(tagged))
+                yield {"succeeded": True, "version": version, "previous": old.to_map()}, after
+
+    def _list_values(self, argument: Map) -> list[Any]:
+        if argument.get("value") is not None:
+            return [argument["value"]]
+        if self._choices.values is None:
+            raise DscheckError("in a model, put needs a value other than None, which means absent")
+        return [OTHER, *self._choices.values]
+
+    def _list_versions(self, store: Store, old: Entry, value: Any) -> list[Any]:
+        if self._choices.has_revisions:
+            return [self._next_revision(store)]
+        earlier = store.tagged if self._choices.rule == "tags" else [old]
+        taken = {
+            typed_key(one.version) for one in earlier if same(one.key, old.key) and not same(one.value, value)
+        }
+        tags = [self._recorded["version"]] if "version" in self._recorded else self._choices.versions
+        return [OTHER, *(tag for tag in tags if typed_key(tag) not in taken)]
+
+    def _grant(self, store: Store, terms: Map) -> Iterator[Outcome]:
+        if "lease" not in terms:  # the store may choose one that no call mentions
+            yield terms | {"succeeded": True}, store
+        for id in [terms["lease"]] if "lease" in terms else self._choices.leases:
+            is_free, lease = store.find_lease(id) is None, Lease(id, "ttl" in terms, "ttl" in terms)
+            yield terms | {"succeeded": is_free}, store.with_lease(lease) if is_free else store
+
+    def _meets_conditions(self, entry: Entry, argument: Map) -> bool:
+        return (
+            not argument.get("if_absent" if entry.exists else "if_present")
+            and ("if_value" not in argument or same(entry.value, argument["if_value"]))
+            and ("if_version" not in argument or self._compare(entry, "version", "=", argument["if_version"]))
+        )
+
+    def _compare(self, entry: Entry, name: str, relation: str, operand: Any) -> bool:
+        actual = getattr(entry, name)
+        if name == "version" and self._choices.has_revisions and not entry.exists:
+            actual = 0
+        if relation in ("<", ">"):
+            return bool(actual < operand if relation == "<" else actual > operand)
+        return same(actual, operand) == (relation == "=")
+
+
+def _read(store: Store, function: str, argument: Map) -> Map:
+    if "at" in argument:
+        if not store.compacted <= argument["at"] <= store.revision:
+            return {"error": "future" if argument["at"] > store.revision else "compacted"}
+        store = store.rewind(argument["at"])
+    if function == "get":
+        return store.get(argument["key"]).to_map()
+    entries = tuple({"key": entry.key} | entry.to_map() for entry in store.select(argument))
+    page = entries[: argument.get("limit") or None]
+    return {"entries": page, "count": len(entries), "more": len(page) < len(entries)}
+
+
+def _matches(recorded: Map, actual: Map) -> bool:
+    """Whether a recorded result or entry, which may leave fields out, describes the actual one."""
+    if recorded.get("error") != actual.get("error") or not recorded.keys() <= actual.keys():
+        return False
+    if recorded.get("more") and "entries" in recorded:  # such a page may end early
+        page = actual["entries"][: len(recorded["entries"])]
+        actual = actual | {"entries": page, "more": len(page) < actual["count"]}
+    return all(_matches_field(name, value, actual[name]) for name, value in recorded.items())
+
+
+def _matches_field(name: str, recorded: Any, actual: Any) -> bool:
+    match name:
+        case "previous":
+            return _matches(recorded, actual)
+        case "results":
+            return all(map(_matches, recorded, actual))
+        case "entries":
+            are_listed = all(any(_matches(one, entry) for one in recorded) for entry in actual)
+            return are_listed and len(recorded) == len(actual)
+    return same(recorded, actual)

@@ -1,0 +1,31 @@
+"""Immutable maps, for the arguments and results in a model, where a dict is not a value."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+
+@dataclass(frozen=True, repr=False)
+class Fields:
+    """An immutable map from names to values. `fields` creates one."""
+
+    pairs: tuple[tuple[str, Any], ...]
+
+    def __getitem__(self, name: str) -> Any:
+        return dict(self.pairs)[name]
+
+    def __repr__(self) -> str:
+        return "{" + ", ".join(f"{name}: {value!r}" for name, value in self.pairs) + "}"
+
+
+def fields(**named: Any) -> Fields:
+    """Return a map such as `fields(key="a", value=1)`. Write `if_`, `else_` and `is_` for the keywords."""
+    return Fields(tuple((name.removesuffix("_"), named[name]) for name in sorted(named)))
+
+
+def thaw(value: Any) -> Any:
+    """Replace `Fields` with dicts, as in histories, at every depth."""
+    if isinstance(value, Fields):
+        return {name: thaw(item) for name, item in value.pairs}
+    return tuple(map(thaw, value)) if type(value) is tuple else value

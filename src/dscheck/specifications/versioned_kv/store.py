@@ -1,0 +1,123 @@
+"""The state of a versioned-kv."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import Enum
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.errors import DscheckError
+from dscheck.specifications.equality import same, sort_canonically
+from dscheck.specifications.versioned_kv.calls import Map
+
+
+class _Other(Enum):
+    OTHER = 0
+
+    def __repr__(self) -> str:
+        return "?"
+
+
+OTHER: Final = _Other.OTHER
+"""A tag or a value that no call mentions."""
+
+
+class Entry(NamedTuple):
+    key: Any
+    value: Any = None
+    version: Any = OTHER
+    created: int = 0
+    writes: int = 0
+    lease: Any = None
+    has_ttl: bool = False
+
+    @property
+    def exists(self) -> bool:
+        return self.value is not None
+
+    def to_map(self) -> Map:
+        metadata = {"version": self.version, "created": self.created, "writes": self.writes}
+        return {"value": self.value, "exists": self.exists} | (metadata if self.exists else {})
+
+
+class Lease(NamedTuple):
+    id: Any
+    was_granted_ttl: bool
+    has_ttl: bool
+
+
+class Store(NamedTuple):
+    entries: tuple[Entry, ...] = ()
+    leases: tuple[Lease, ...] = ()
+    revision: int = 0
+    compacted: int = 0
+    snapshots: tuple[tuple[int, tuple[Entry, ...]], ...] = ()
+    """Each revision that changed keys, with the entries after it."""
+    tagged: tuple[Entry, ...] = ()
+    """The value that each tag of a key has stood for."""
+    is_new: bool = False
+    """Whether the first revision is yet to be chosen."""
+    is_dirty: bool = False
+    """Whether the running operation has changed a key."""
+
+    def get(self, key: Any) -> Entry:
+        return next((entry for entry in self.entries if same(entry.key, key)), Entry(key))
+
+    def select(self, selection: Map) -> list[Entry]:
+        """Return the selected entries; in the order of their keys if there is a bound or a limit."""
+        entries = list(self.entries)
+        if "key" in selection or "keys" in selection:
+            keys = selection.get("keys", [selection.get("key")])
+            entries = [entry for entry in entries if any(same(entry.key, key) for key in keys)]
+        bounds = [selection[name] for name in ("prefix", "start", "end") if name in selection]
+        ordered = [*bounds, *(entry.key for entry in entries)]
+        if set(map(type, ordered)) in (set(), {str}, {int}):
+            entries.sort(key=lambda entry: entry.key)
+        elif bounds or selection.get("limit"):
+            raise DscheckError(
+                f"the keys and bounds of a range must be all strings or all integers: {ordered}"
+            )
+        return [
+            entry
+            for entry in entries
+            if ("prefix" not in selection or entry.key.startswith(selection["prefix"]))
+            and ("start" not in selection or entry.key >= selection["start"])
+            and ("end" not in selection or entry.key < selection["end"])
+        ]
+
+    def rewind(self, revision: int) -> Store:
+        return Store(next((entries for at, entries in reversed(self.snapshots) if at <= revision), ()))
+
+    def with_entry(self, entry: Entry) -> Store:
+        others = (other for other in self.entries if not same(other.key, entry.key))
+        return self._replace(entries=sort_canonically([*others, entry]))
+
+    def delete(self, entries: Iterable[Entry]) -> Store:
+        keys = [entry.key for entry in entries]
+        kept = tuple(entry for entry in self.entries if not any(same(entry.key, key) for key in keys))
+        return self._replace(entries=kept, is_dirty=True) if keys else self
+
+    def find_lease(self, id: Any) -> Lease | None:
+        return next((lease for lease in self.leases if same(lease.id, id)), None)
+
+    def with_lease(self, lease: Lease) -> Store:
+        others = (other for other in self.leases if not same(other.id, lease.id))
+        return self._replace(leases=sort_canonically([*others, lease]))
+
+    def revoke(self, id: Any) -> Store:
+        store = self.delete(entry for entry in self.entries if same(entry.lease, id))
+        return store._replace(leases=tuple(lease for lease in self.leases if not same(lease.id, id)))
+
+    def list_expiries(self) -> list[Store]:
+        """Return the store after the expiry of each key or lease that has a ttl."""
+        of_keys = [self.delete([entry]) for entry in self.entries if entry.has_ttl]
+        return of_keys + [self.revoke(lease.id) for lease in self.leases if lease.has_ttl]
+
+    def describe(self) -> str:
+        parts = [
+            f"{entry.key} = {entry.value!r}"
+            + ("" if entry.version is OTHER else f" (version {entry.version!r})")
+            for entry in self.entries
+        ]
+        parts += [f"lease {lease.id!r}" for lease in self.leases]
+        return "{" + ", ".join(parts) + "}" + (f" at revision {self.revision}" if self.revision else "")
