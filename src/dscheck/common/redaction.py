@@ -25,7 +25,16 @@ _IN_ARGUMENT: Final = (
     re.compile(rf"{_KEY}('(?:\\.|[^'\\])*+'?|.+?(?=[\s;&]\w+ ?=|\Z))", re.DOTALL),
 )
 """Passwords within one argument, which may have any character in them."""
-_VARIABLES: Final = ("PGPASSWORD", "MYSQL_PWD", "REDISCLI_AUTH", "VALKEYCLI_AUTH", "ETCDCTL_PASSWORD")
+_VARIABLES: Final = (
+    "PGPASSWORD",
+    "MYSQL_PWD",
+    "REDISCLI_AUTH",
+    "VALKEYCLI_AUTH",
+    "ETCDCTL_PASSWORD",
+    "AWS_ACCESS_KEY_ID",
+    "AWS_SECRET_ACCESS_KEY",
+    "AWS_SESSION_TOKEN",
+)
 """The environment variables that hold passwords."""
 _SHORTEST: Final = 3
 """A shorter password, or word of one, is masked only within its URL or `password=` pair."""

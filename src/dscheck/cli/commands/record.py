@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import quote
 
 import click
 
@@ -64,6 +65,13 @@ _OPTIONS: Final = (
         help="The server's executable, or its folder.  [default: the one on the PATH]",
     ),
     _system_option(
+        "--endpoint",
+        "--endpoint-url",
+        "endpoint",
+        metavar="URL",
+        help="The server of s3://BUCKET, such as http://localhost:9000.  [default: AWS_ENDPOINT_URL]",
+    ),
+    _system_option(
         "--fault",
         "faults",
         metavar="FAULT",
@@ -112,7 +120,7 @@ _OPTIONS: Final = (
         "name",
         metavar="NAME",
         help="Workload, such as append, bank, queue, lock or ./mine.py. An unknown name prints the "
-        "list.  [default: append, cas, queue or log, depending on the system]",
+        "list.  [default: append, cas, queue, log or conditional-writes, depending on the system]",
     ),
     _workload_option(
         "--for",
@@ -187,8 +195,13 @@ def record(ctx: click.Context, /, target: str, name: str | None, into: Path | No
 
     SYSTEM can also be the URL of your own server, such as postgresql://me@localhost/test, redis://localhost
     or etcd://a:2379,b:2379. dscheck uses its own schema or keys there, and removes them afterwards.
+
+    s3://BUCKET with --endpoint tests an object store's conditional writes, reads after writes and listings.
+    Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the files in ~/.aws.
     """
     system, url = resolve_system(target)
+    if options["endpoint"] is not None:
+        url = _add_endpoint(url, options["endpoint"])
     system = system.identify(url)
     name = name or system.default_workload
     workload = load_workload_class(name)(options["keys"], skew=options["skew"], longest=options["longest"])
@@ -207,6 +220,12 @@ def record(ctx: click.Context, /, target: str, name: str | None, into: Path | No
         )
     show([Line("note", f"recorded: {history}")], err=True)
     ctx.exit(_report_run(history, check, files, verbose=options["verbose"]))
+
+
+def _add_endpoint(url: str, endpoint: str) -> str:
+    if not url.lower().startswith("s3://"):
+        raise click.UsageError("--endpoint is only for s3://BUCKET: name a bucket, or remove the endpoint")
+    return f"{url}{'&' if '?' in url else '?'}endpoint={quote(endpoint, errors='replace')}"
 
 
 def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:

@@ -29,6 +29,7 @@ SYSTEMS: Final = {
     "nats": "brokers.nats.Nats",
     "rabbitmq": "brokers.rabbitmq.RabbitMQ",
     "kafka": "brokers.kafka.Kafka",
+    "s3": "s3.bucket.S3",
 }
 """Maps each name to `module.Class` in this package."""
 
@@ -38,6 +39,7 @@ _SCHEMES: Final = {
     "mysql": "mysql",
     "mariadb": "mariadb",
     **{f"{name}{tls}": name for name in ("redis", "valkey", "etcd") for tls in ("", "s")},
+    "s3": "s3",
 }
 """Maps each URL scheme to a system."""
 

@@ -1,0 +1,1 @@
+"""A bucket of a user's S3-compatible object store."""

@@ -1,0 +1,144 @@
+"""The system `s3`, and the meaning of its replies as results of a `versioned-kv`."""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from typing import Any, ClassVar, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.s3.connection import Connection, ReplyError
+from dscheck.recording.systems.s3.prefix import Prefix, list_page
+from dscheck.recording.systems.s3.settings import read_settings
+from dscheck.recording.systems.system import NoEffect, Session, System
+
+_NO_EFFECT_STATUSES: Final = (403, 409)
+"""Access denied, and a conflict with a concurrent request."""
+
+
+class S3(System):
+    """A bucket on a user's server. dscheck starts none."""
+
+    name = "s3"
+    driver = "boto3"
+    extra = "s3"
+    levels: ClassVar = {"linearizable": ""}
+    offers = ("S3",)
+    default_workload = "conditional-writes"
+    _prefix: Prefix | None = None
+
+    def start(self) -> None:
+        self._settings = read_settings(self.url)
+        self._prefix = Prefix(self._settings, self.schema_name)
+        self._prefix.reserve()
+
+    def stop(self) -> None:
+        if self._prefix:
+            self._prefix.release()
+
+    def session(self, client: int = 0) -> S3Session:
+        assert self._prefix is not None
+        return S3Session(Connection(self._settings), self._prefix)
+
+    def version(self) -> str:
+        assert self._prefix is not None
+        server = self._settings.credentials.redact(self._prefix.server_name)
+        return f"S3 ({server})" if server else "S3"
+
+    def answers(self, node: int = 0) -> bool:
+        with closing(self.session()) as session, suppress(NoEffect, OSError):
+            session.list_objects("", limit=1)
+            return True
+        return False
+
+
+class S3Session(Session):
+    """Each method sends one request. Keys are relative to the run's prefix; versions are unquoted ETags."""
+
+    errors = (OSError,)
+
+    def __init__(self, connection: Connection, prefix: Prefix) -> None:
+        self._connection, self._prefix = connection, prefix
+        self._is_open = False
+
+    @property
+    def is_open(self) -> bool:
+        return self._is_open
+
+    def close(self) -> None:
+        self._connection.close()
+        self._is_open = False
+
+    def run(self, statement: str, *values: Any) -> Any:
+        raise DscheckError("s3 has no statements: call the session's get, head, put, delete or list_objects")
+
+    def get(self, key: str) -> dict[str, Any]:
+        if (reply := self._request("get_object", key)) is None:
+            return {"value": None}
+        return {"value": reply["Body"].decode(errors="backslashreplace"), "version": _get_etag(reply)}
+
+    def head(self, key: str) -> dict[str, Any]:
+        reply = self._request("head_object", key)
+        return {"exists": False} if reply is None else {"version": _get_etag(reply)}
+
+    def put(self, key: str, value: str, *, if_absent: bool = False, if_version: str = "") -> dict[str, Any]:
+        """Raises DscheckError if the server replies that it does not implement the condition."""
+        conditions = {"IfNoneMatch": "*"} if if_absent else {}
+        if if_version:
+            conditions["IfMatch"] = f'"{if_version}"'
+        self._prefix.written_keys.add(self._qualify(key))
+        try:
+            reply = self._request("put_object", key, Body=value.encode(), **conditions)
+        except ReplyError as error:
+            if conditions and error.status == 412:
+                return {"succeeded": False}
+            if conditions and (error.status == 501 or error.code == "NotImplemented"):
+                header, other = ("If-Match", "if-none-match") if if_version else ("If-None-Match", "if-match")
+                raise DscheckError(
+                    f"the server does not implement PUT with {header} ({error}): "
+                    f"test the rest with `--workload {other}` or `--workload read-after-write`"
+                ) from None
+            raise
+        if reply is not None:
+            return {"succeeded": True, "version": _get_etag(reply)}
+        if if_version:
+            return {"succeeded": False, "previous": None}
+        raise OSError("HTTP 404 NoSuchKey in reply to a PUT without If-Match")
+
+    def delete(self, key: str) -> None:
+        self._request("delete_object", key)
+
+    def list_objects(self, prefix: str, limit: int) -> dict[str, Any]:
+        page = list_page(self._connection, "list_objects_v2", self._qualify(prefix), MaxKeys=limit)
+        entries = [
+            {"key": entry["Key"].removeprefix(self._prefix.text), "version": _get_etag(entry)}
+            for entry in page.get("Contents", ())
+        ]
+        return {"entries": entries, "more": page["IsTruncated"]}
+
+    def _qualify(self, key: str) -> str:
+        if ".." in key.split("/"):
+            raise DscheckError(f"the key {key} may lead out of the run's prefix: remove its `..`")
+        return self._prefix.text + key
+
+    def _request(self, method: str, key: str, **parameters: object) -> dict[str, Any] | None:
+        """Return the reply to a request for one object, or None if the object does not exist."""
+        self._is_open = True
+        try:
+            return self._connection.request(method, Key=self._qualify(key), **parameters)
+        except NoEffect:
+            self.close()
+            raise
+        except ReplyError as error:
+            if error.status == 404 and error.code == "NoSuchKey":
+                return None
+            if error.status in _NO_EFFECT_STATUSES:
+                raise NoEffect(str(error)) from None
+            raise
+
+
+def _get_etag(reply: dict[str, Any]) -> str:
+    """Return an ETag without its quotes, which a listing may lack. Raises OSError unless it is strong."""
+    etag: str = reply.get("ETag", "").strip('"')
+    if not etag or etag.startswith("W/"):
+        raise OSError("the reply has no strong ETag")
+    return etag

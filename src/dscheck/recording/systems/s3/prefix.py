@@ -1,0 +1,169 @@
+"""The prefix of a run in a user's bucket, from its reservation to the removal of its objects."""
+
+from __future__ import annotations
+
+import re
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from time import monotonic, sleep
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.connecting import find_advice, strip_noise
+from dscheck.recording.systems.databases.schema import SchemaLeftError
+from dscheck.recording.systems.s3.connection import Connection, ReplyError
+from dscheck.recording.systems.s3.settings import CREDENTIALS_ADVICE, Settings
+from dscheck.recording.systems.system import NoEffect
+
+_REMOVAL_TIMEOUT_SECONDS: Final = 15.0
+"""A removal that makes no progress is retried for this long."""
+_RETRY_SECONDS: Final = 0.2
+_REMOVAL_THREADS: Final = 8
+_ADVICE: Final = {
+    "NoSuchBucket": "name an existing bucket; dscheck creates none",
+    "InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken": CREDENTIALS_ADVICE,
+    "RequestTimeTooSkewed": "set this machine's clock",
+    "HTTP 3|region is": "give the bucket's own endpoint, and its region with ?region=NAME or AWS_REGION",
+    "HTTP 403": (
+        "a run must list, read, write and delete objects, and in a versioned bucket list and delete "
+        "versions; s3://BUCKET/FOLDER keeps it in one folder"
+    ),
+    "SSL validation": "check that the port uses TLS, and name its authority with ?cacert=FILE",
+}
+"""The likely fix for each pattern in an error. The first match counts."""
+
+
+class _Object(NamedTuple):
+    key: str
+    version_id: str | None = None
+
+
+class Prefix:
+    """The objects whose keys start with `text`. They are removed only if there were none before the run."""
+
+    def __init__(self, settings: Settings, name: str) -> None:
+        self.text = f"{settings.folder}{name}/"
+        self.server_name = ""
+        """The `Server` header of the endpoint's replies, once the prefix is reserved."""
+        self.written_keys: set[str] = set()
+        """The keys that this process wrote. A faulty server may omit them from its listings."""
+        self._label = f"s3://{settings.bucket} at {settings.endpoint}"
+        self._connection = Connection(settings)
+        self._is_owned = self._is_versioned = False
+        self._removed: set[_Object] = set()
+
+    def reserve(self) -> None:
+        """Check the bucket, the credentials and the permissions. Raises DscheckError."""
+        try:
+            self._inspect()
+            self._probe()
+        except (NoEffect, OSError) as error:
+            message = strip_noise(str(error))
+            raise DscheckError(f"{self._label}: {message}; {_advise(message)}") from None
+
+    def _inspect(self) -> None:
+        reply = list_page(self._connection, "list_objects_v2", self.text)
+        self.server_name = reply["ResponseMetadata"]["HTTPHeaders"].get("server", "")
+        self._is_versioned = "Status" in self._read_configuration("get_bucket_versioning")
+        if self._list():
+            raise DscheckError(f"{self._label}: the prefix {self.text} is in use; run again")
+        lock = self._read_configuration("get_object_lock_configuration")
+        if lock.get("ObjectLockConfiguration", {}).get("Rule"):
+            raise DscheckError(
+                f"{self._label}: its default retention would keep the run's objects; use another bucket"
+            )
+
+    def _read_configuration(self, method: str) -> dict[str, Any]:
+        """Return a setting of the bucket; empty if the server lacks it, or the user may not read it."""
+        try:
+            return self._connection.request(method)
+        except ReplyError:
+            return {}
+
+    def _probe(self) -> None:
+        """Write and delete one object, so that a missing permission leaves at most that behind."""
+        key = f"{self.text}probe"
+        self._is_owned = True
+        try:
+            self._delete(_Object(key, "null" if self._is_versioned else None))
+        except ReplyError as error:
+            if error.status == 403:  # other errors may only mean that there is no such version
+                raise
+        reply = self._connection.request("put_object", Key=key, Body=b"probe")
+        self._is_versioned |= reply.get("VersionId", "null") != "null"
+        self._list()
+        self._delete(_Object(key, reply.get("VersionId", "null") if self._is_versioned else None))
+
+    def release(self) -> None:
+        """Remove the run's objects, with their versions and delete markers. Raises SchemaLeftError."""
+        deadline = monotonic() + _REMOVAL_TIMEOUT_SECONDS
+        with closing(self._connection):
+            while self._is_owned:
+                removed_before, problem = len(self._removed), "they are still listed after their deletion"
+                try:
+                    if not self._remove_batch():
+                        return
+                except (NoEffect, OSError) as error:
+                    problem = strip_noise(str(error))
+                if len(self._removed) > removed_before:
+                    deadline = monotonic() + _REMOVAL_TIMEOUT_SECONDS
+                elif monotonic() < deadline:
+                    sleep(_RETRY_SECONDS)
+                else:
+                    objects = "object versions" if self._is_versioned else "objects"
+                    raise SchemaLeftError(
+                        f"{self._label}: the {objects} under {self.text} are left behind; "
+                        f"delete them by hand ({problem})"
+                    )
+
+    def _remove_batch(self) -> bool:
+        """Delete some objects, and return whether there were any."""
+        objects = self._list()
+        if not self._is_versioned:
+            objects |= set(map(_Object, self.written_keys)) - self._removed
+        # DeleteObjects would take fewer requests, but servers disagree on the checksum that it needs.
+        with ThreadPoolExecutor(_REMOVAL_THREADS) as pool:
+            list(pool.map(self._delete, objects))
+        return bool(objects)
+
+    def _list(self) -> set[_Object]:
+        """Return the first page that has objects or versions of the run."""
+        method = "list_object_versions" if self._is_versioned else "list_objects_v2"
+        position: dict[str, str] = {}
+        while True:
+            page = list_page(self._connection, method, self.text, **position)
+            entries = [*page.get("Contents", ()), *page.get("Versions", ()), *page.get("DeleteMarkers", ())]
+            # The server is under test, so it is not trusted to list only the prefix.
+            own = [entry for entry in entries if entry["Key"].startswith(self.text)]
+            if own or not page["IsTruncated"]:
+                return {_Object(entry["Key"], entry.get("VersionId")) for entry in own}
+            markers = ("ContinuationToken", "KeyMarker", "VersionIdMarker")
+            next_position = {name: page[f"Next{name}"] for name in markers if page.get(f"Next{name}")}
+            if not next_position or next_position == position:
+                raise OSError("a truncated listing has no next page")
+            position = next_position
+
+    def _delete(self, target: _Object) -> None:
+        version = {"VersionId": target.version_id} if target.version_id else {}
+        try:
+            if self._connection.request("delete_object", Key=target.key, **version).get("DeleteMarker"):
+                self._is_versioned = True
+        except ReplyError as error:
+            if error.code not in ("NoSuchKey", "NoSuchVersion"):
+                raise
+        self._removed.add(target)
+
+
+def list_page(connection: Connection, method: str, prefix: str, **parameters: object) -> dict[str, Any]:
+    """Return one page of a listing. Raises OSError for another document, which boto3 reads as empty."""
+    page = connection.request(method, Prefix=prefix, **parameters)
+    if "IsTruncated" not in page:
+        raise OSError("the reply is not a listing")
+    return page
+
+
+def _advise(message: str) -> str:
+    advice = next((advice for pattern, advice in _ADVICE.items() if re.search(pattern, message)), "")
+    return (
+        advice or find_advice(message) or "check that the endpoint's scheme and port are those of the S3 API"
+    )

@@ -1,0 +1,164 @@
+"""Workloads for an S3 bucket: conditional writes, reads after writes, and listings.
+
+Each client begins with a fixed sequence on a key of its own. So even the shortest run tests every request,
+and a server that ignores a condition gets a witness without concurrency.
+
+The rest of a run has rounds, each in a new folder, which keeps listings short. A round has three phases, and
+all clients are in the same phase: they race to create each key, race to replace one, and act at random.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, ClassVar, Final, cast
+
+from dscheck.recording.systems.s3.bucket import S3Session
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads.workload import Client, Workload, summarize_error
+
+_PHASE_STEPS: Final = 32
+_ROUND_STEPS: Final = 3 * _PHASE_STEPS
+_STEPS_PER_CREATED_KEY: Final = 4
+_RACING_SHARE: Final = 0.8
+"""The share of steps that join the race of their phase. The others are random."""
+_PAGE_SIZE: Final = 1000
+_UNKNOWN_ETAG: Final = "0" * 32
+_OPENING_FOLDER: Final = "opening"
+_Request = Callable[[Client, str], object]
+
+
+def _get_session(client: Client) -> S3Session:
+    return cast("S3Session", client.session)
+
+
+def _get(client: Client, key: str) -> None:
+    with client.call("get", key=key) as call:
+        call.result = _get_session(client).get(key)
+    if "version" in call.result:
+        client.memory["etag", key] = call.result["version"]
+
+
+def _head(client: Client, key: str) -> None:
+    with client.call("get", key=key) as call:
+        call.result = _get_session(client).head(key)
+
+
+def _put(client: Client, key: str, kind: str = "put without a condition", **condition: Any) -> None:
+    """Write a unique body. Each `kind` must succeed at least once, or the run is undecided."""
+    argument = {"value": f"v{client.next()}", **condition}
+    try:
+        with client.call("put", argument, key=key) as call:
+            call.result = _get_session(client).put(key, **argument)
+    except (NoEffect, OSError) as error:
+        client.progress.attempts.record_failure([kind], summarize_error(error))
+        raise
+    if call.result["succeeded"]:
+        client.progress.attempts.record_success([kind])
+
+
+def _create(client: Client, key: str) -> None:
+    _put(client, key, "put with If-None-Match", if_absent=True)
+
+
+def _replace(client: Client, key: str) -> None:
+    """Write if the key has the ETag that this client last read, however long ago."""
+    _put(client, key, "put with If-Match", if_version=client.memory.get(("etag", key), _UNKNOWN_ETAG))
+
+
+def _delete(client: Client, key: str) -> None:
+    with client.call("delete", key=key):
+        _get_session(client).delete(key)
+
+
+def _list(client: Client, prefix: str, limit: int = _PAGE_SIZE) -> list[str]:
+    with client.call("range", {"prefix": prefix, "limit": limit, "atomic": False}) as call:
+        call.result = _get_session(client).list_objects(prefix, limit)
+    return [entry["key"] for entry in call.result["entries"]]
+
+
+def _list_folder(client: Client, key: str) -> None:
+    limit = client.random.randint(1, 4) if client.random.random() < 0.25 else _PAGE_SIZE
+    _list(client, f"{key.partition('/')[0]}/", limit)
+
+
+_READS: Final = (_get, _head, _list_folder)
+_OPENING: Final[tuple[_Request, ...]] = (
+    _create,
+    _create,  # must be refused
+    _put,
+    _get,
+    _replace,
+    _replace,  # must be refused: the ETag is stale
+    *_READS,
+    _delete,
+    _replace,  # must be refused: the key is absent
+    *_READS,
+)
+
+
+class ConditionalWrites(Workload):
+    """Puts with If-None-Match, with If-Match and without a condition, deletes, reads and listings."""
+
+    needs = "S3"
+    header: ClassVar = {"datatype": "versioned-kv", "hints": {"versions": "tags"}}
+    _writes: ClassVar[tuple[_Request, ...]] = (_put, _delete, _create, _replace)
+
+    def act(self, client: Client) -> None:
+        self._run_opening(client)
+        folder, step = divmod(client.progress.done, _ROUND_STEPS)
+        phase, is_racing = step // _PHASE_STEPS, client.random.random() < _RACING_SHARE
+        if is_racing and phase == 0 and _create in self._writes:
+            _create(client, f"{folder}/{step // _STEPS_PER_CREATED_KEY % self.keys}")
+        elif is_racing and phase == 1 and _replace in self._writes:
+            _get(client, f"{folder}/0")
+            self._write(client, _replace, f"{folder}/0")
+        else:
+            [number] = client.random.choices(range(self.keys), self._weights)
+            if client.random.random() < 0.7:
+                self._write(client, client.random.choice(self._writes), f"{folder}/{number}")
+            client.random.choice(_READS)(client, f"{folder}/{number}")
+
+    def _run_opening(self, client: Client) -> None:
+        """Send what is left of the opening sequence. After an error, the next step goes on with it."""
+        if "opening" not in client.memory:
+            client.memory["opening"] = f"{_OPENING_FOLDER}/{client.next()}", iter(_OPENING)
+        key, requests = client.memory["opening"]
+        for request in requests:
+            if request in _READS or request in self._writes:
+                request(client, key)
+
+    def _write(self, client: Client, write: _Request, key: str) -> None:
+        if write is _replace and ("etag", key) not in client.memory:
+            write = _put
+        write(client, key)
+
+    def finish(self, client: Client) -> None:
+        """List every folder, and read its objects. After an error, go on with the request that failed."""
+        memory = client.memory
+        rounds = range(client.progress.done // _ROUND_STEPS + 1)
+        for folder in memory.setdefault("folders", [_OPENING_FOLDER, *rounds]):
+            if "keys" not in memory:
+                memory["keys"] = _list(client, f"{folder}/")
+            for key in memory["keys"]:
+                _get(client, key)
+                memory["keys"] = memory["keys"][1:]
+            del memory["keys"]
+            memory["folders"] = memory["folders"][1:]
+
+
+class IfNoneMatch(ConditionalWrites):
+    """The same without If-Match."""
+
+    _writes = (_put, _delete, _create)
+
+
+class IfMatch(ConditionalWrites):
+    """The same without If-None-Match and deletes, so If-Match is sent only for keys that exist."""
+
+    _writes = (_put, _replace)
+
+
+class ReadAfterWrite(ConditionalWrites):
+    """The same without any condition."""
+
+    _writes = (_put, _delete)
