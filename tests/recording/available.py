@@ -34,6 +34,7 @@ REQUIREMENTS = {
     "nats": ("socket", "nats-server"),
     "rabbitmq": ("amqp", "/usr/lib/rabbitmq"),
     "kafka": ("kafka", os.path.abspath(os.environ.get("KAFKA_HOME", "KAFKA_HOME"))),
+    "s3": ("boto3", "minio"),
 }
 """For each system, its driver module and a program or folder that it needs."""
 

@@ -62,7 +62,11 @@ def test_faults_cause_no_false_alarm(name: str, faults: tuple[str, ...], tmp_pat
 
 @pytest.mark.parametrize(
     "name",
-    [system_param(name) for name in REQUIREMENTS if name not in ("sqlite", "duckdb", "rabbitmq", "kafka")],
+    [
+        system_param(name)
+        for name in REQUIREMENTS
+        if name not in ("sqlite", "duckdb", "rabbitmq", "kafka", "s3")
+    ],
 )
 def test_servers_listen_on_loopback_and_end(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     before = descendants(os.getpid())

@@ -56,7 +56,8 @@ def resolve_system(target: str) -> tuple[type[System], str]:
     if "://" not in target or scheme not in _SCHEMES:
         schemes = ", ".join(f"{name}://" for name in _SCHEMES)
         raise DscheckError(f"a URL must begin with one of {schemes}; got {redact(target, [target])}")
-    parse_url(target)
+    if scheme != "s3":  # its errors must not quote an access key in the place of the user
+        parse_url(target)
     return load_system_class(_SCHEMES[scheme]), target
 
 

@@ -92,6 +92,8 @@ class Connection:
             if "Body" in reply:
                 reply["Body"] = reply["Body"].read()
         except (ReplyError, DscheckError):
+            if "Body" in parameters:  # a server that left it unread may hang up during the next request
+                self.close()
             raise
         except ConnectTimeoutError:
             raise NoEffect("cannot connect: timed out") from None

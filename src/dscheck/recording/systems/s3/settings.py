@@ -10,10 +10,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
-from urllib.parse import quote, unquote
+from urllib.parse import quote, unquote, urlsplit
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.systems.urls import parse_url
 
 _PARAMETERS: Final = ("endpoint", "region", "cacert")
 _ENDPOINT: Final = re.compile(r"https?://([\w.-]+|\[[\da-fA-F:.]+\])(:\d{1,5})?(/[\w.~/-]*)?", re.ASCII)
@@ -53,11 +52,11 @@ def read_settings(url: str) -> Settings:
 
     Raises DscheckError. Its message does not quote the URL, in case a key was put there.
     """
-    parts = parse_url(url)
-    if "@" in parts.netloc:
+    if re.match(r"\w+://([^/?]*|[^/?]*:.*)@", url):
         raise DscheckError(f"an s3:// URL takes no credentials: {CREDENTIALS_ADVICE}")
     if not re.fullmatch(r"(?a)(?i:s3)://\w[\w.-]*([/?][^#]*)?", url):
         raise DscheckError("s3 needs a bucket and its server: use `s3://BUCKET --endpoint http://HOST:PORT`")
+    parts = urlsplit(url)
     folders = [name for name in unquote(parts.path).split("/") if name]
     if "." in folders or ".." in folders:
         raise DscheckError("the path of an s3:// URL cannot contain . or ..: give the folder's full name")

@@ -1,0 +1,145 @@
+"""What the replies of a store mean, and which stores are linearizable."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import closing
+from random import Random
+
+import pytest
+
+from dscheck.recording.processes import wait_until
+from dscheck.recording.run import Run
+from dscheck.recording.systems.s3.bucket import S3, S3Session
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads import buckets
+from recording.conftest import TIMEOUT_SECONDS
+from recording.s3.conftest import record
+from recording.s3.mock_server import RacingStore, Reply, Store, error, serve
+
+each_condition = pytest.mark.parametrize("header", ["If-None-Match", "If-Match"])
+
+
+@pytest.fixture
+def session(store: Store) -> Iterator[S3Session]:
+    with S3.started(url=f"s3://bucket?endpoint={store.endpoint}") as system, closing(system.session()) as one:
+        store.requests.clear()
+        yield one
+        store.intercept = lambda _: None
+
+
+def test_refusals_are_results(session: S3Session) -> None:
+    assert session.put("a", "1", if_version="x") == {"succeeded": False, "previous": None}
+    assert (session.get("a"), session.head("a")) == ({"value": None}, {"exists": False})
+    version = session.put("a", "2", if_absent=True)["version"]
+    assert session.put("a", "3", if_absent=True) == {"succeeded": False}
+    assert session.put("a", "4", if_version="x") == {"succeeded": False}
+    assert session.get("a") == {"value": "2", "version": version}
+    assert session.list_objects("", 1) == {"entries": [{"key": "a", "version": version}], "more": False}
+
+
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize(
+    ("reply", "outcome"),
+    [
+        (error(409, "ConditionalRequestConflict"), NoEffect),
+        (error(500, "InternalError"), OSError),
+        (error(503, "SlowDown"), OSError),
+        (error(400, "RequestTimeout"), OSError),
+        (error(301, "PermanentRedirect", headers={"x-amz-bucket-region": "eu-west-1"}), OSError),
+        (error(307, "TemporaryRedirect", headers={"Location": "/bucket/other"}), OSError),
+        (error(200, "InternalError"), OSError),
+        (Reply(404, b"a proxy has no route"), OSError),
+        (Reply(200, b"<html></html>"), OSError),
+        (Reply(0), OSError),
+    ],
+)
+def test_a_failed_request_is_sent_once(store: Store, session: S3Session, reply: Reply, outcome) -> None:
+    store.intercept = lambda _: reply
+    for request in (session.get, session.head, lambda key: session.put(key, "1", if_version="x")):
+        with pytest.raises(outcome):
+            request("a")
+    with pytest.raises(OSError, match=r"HTTP|listing|closed"):
+        session.list_objects("", 1)
+    assert len(store.requests) == 4
+
+
+def test_a_truncated_body_is_not_a_value(store: Store, session: S3Session) -> None:
+    store.intercept = lambda _: Reply(200, b"v1", {"ETag": '"x"', "Content-Length": "3"})
+    with pytest.raises(OSError, match="expected"):
+        session.get("a")
+
+
+@pytest.mark.slow
+@each_condition
+@pytest.mark.parametrize("is_atomic", [True, False])
+def test_a_conditional_write_must_be_atomic(header: str, is_atomic: bool, monkeypatch) -> None:
+    store = RacingStore(header, is_atomic=is_atomic)
+    monkeypatch.setattr(
+        Run, "_wait_for_first_success", lambda *_: wait_until(lambda: store.has_raced, TIMEOUT_SECONDS)
+    )
+    # A concurrent delete could explain two successful creates.
+    monkeypatch.setattr(
+        buckets.ConditionalWrites, "_writes", (buckets._put, buckets._create, buckets._replace)
+    )
+    with serve(store):
+        result = record(store.endpoint, "--verify")
+    assert store.has_raced
+    assert result.exit_code == (0 if is_atomic else 1), result.output
+    assert not store.objects
+
+
+@pytest.mark.slow
+def test_errors_cause_no_false_alarm(store: Store, require_steps) -> None:
+    random = Random(0)
+
+    def fail_sometimes(request):
+        if request.key.count("/") < 2 or "opening" in request.key or random.random() > 0.1:
+            return None
+        if random.random() < 0.5:
+            return random.choice([error(409, "OperationAborted"), error(503, "SlowDown")])
+        store.handle(request)
+        return random.choice([error(500, "InternalError"), Reply(0)])
+
+    store.intercept = fail_sometimes
+    require_steps(200)
+    result = record(store.endpoint, "--verify")
+    assert result.exit_code == 0, result.output
+
+
+@pytest.mark.slow
+@each_condition
+def test_an_ignored_condition_is_a_violation(store: Store, header: str) -> None:
+    store.intercept = lambda request: request.headers.__delitem__(header)
+    assert record(store.endpoint, "--verify", "--clients", 1).exit_code == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("header", "other"), [("If-None-Match", "if-match"), ("If-Match", "if-none-match")])
+def test_an_unimplemented_condition_ends_the_run(store: Store, header: str, other: str) -> None:
+    store.intercept = lambda request: error(501, "NotImplemented") if header in request.headers else None
+    result = record(store.endpoint, "--verify")
+    assert result.exit_code == 4
+    assert f"does not implement PUT with {header}" in result.output
+    for workload in (other, "read-after-write"):
+        assert f"--workload {workload}" in result.output
+        assert record(store.endpoint, "--verify", "--workload", workload).exit_code == 0
+
+
+@pytest.mark.slow
+@each_condition
+def test_a_condition_that_always_fails_is_undecided(store: Store, header: str) -> None:
+    store.intercept = lambda request: error(409, "Conflict") if header in request.headers else None
+    result = record(store.endpoint, "--verify")
+    assert result.exit_code == 3
+    assert f"no put with {header} succeeded" in result.output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("stale", ["GET", "HEAD", "listing"])
+def test_a_stale_read_is_a_violation(store: Store, stale: str) -> None:
+    def read_empty_replica(request):
+        return Store().handle(request) if stale == (request.method if request.key else "listing") else None
+
+    store.intercept = read_empty_replica
+    assert record(store.endpoint, "--verify", "--workload", "read-after-write").exit_code == 1
