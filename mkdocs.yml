@@ -121,6 +121,7 @@ nav:
       - how-to/large-histories.md
       - how-to/record.md
       - how-to/record-cluster.md
+      - how-to/record-s3.md
       - how-to/record-your-own.md
       - how-to/shared-code.md
   - Models:

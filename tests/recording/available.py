@@ -17,6 +17,8 @@ from dscheck.recording.clocks import Clock
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.processes import find_program
+from dscheck.recording.systems.databases.sqlite import Sqlite
+from dscheck.recording.workloads import WORKLOADS, load_workload_class
 
 REQUIREMENTS = {
     "sqlite": ("sqlite3", ""),
@@ -37,6 +39,8 @@ REQUIREMENTS = {
     "s3": ("boto3", "minio"),
 }
 """For each system, its driver module and a program or folder that it needs."""
+SQL_WORKLOADS = [name for name in WORKLOADS if load_workload_class(name).needs in Sqlite.offers]
+"""The workloads that an SQL database can run."""
 
 
 def is_installed(name: str) -> bool:

@@ -21,8 +21,9 @@ from dscheck.recording.run import Run
 from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.system import NoEffect, NotLeader
-from dscheck.recording.workloads import WORKLOADS, load_workload_class
+from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Client
+from recording.available import SQL_WORKLOADS
 from recording.conftest import TIMEOUT_SECONDS
 
 NODE = """
@@ -205,7 +206,7 @@ def test_the_start_limit_says_what_was_awaited(record) -> None:
 
 
 @pytest.mark.sampled(4)
-@pytest.mark.parametrize("workload", sorted(WORKLOADS.keys() - {"lease"}))
+@pytest.mark.parametrize("workload", sorted(SQL_WORKLOADS))
 def test_every_workload_ends_by_observing_all_its_keys(record, workload: str) -> None:
     history = read(record(Sqlite, workload, steps=60, clients=1))
     keys = {"client 1": set(), "client 2": set()}

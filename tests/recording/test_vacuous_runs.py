@@ -22,9 +22,11 @@ from dscheck.recording.systems.databases.sql import SqlSession
 from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.workloads import WORKLOADS, load_workload_class
+from dscheck.recording.workloads import load_workload_class
+from recording.available import SQL_WORKLOADS
 from recording.conftest import TIMEOUT_SECONDS
 
+WORKLOADS = [*SQL_WORKLOADS, "lease"]
 FUNCTIONS = {
     **dict.fromkeys(("append", "registers", "long-fork"), ("SELECT", "UPDATE", "read-only")),
     **dict.fromkeys(("lost-update", "write-skew"), ("SELECT", "UPDATE")),

@@ -16,9 +16,9 @@ from dscheck import Verdict, read, verify
 from dscheck.recording.routing import Router
 from dscheck.recording.run import Run
 from dscheck.recording.systems import load_system_class
-from dscheck.recording.workloads import WORKLOADS, load_workload_class
+from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Client, Progress
-from recording.available import system_param
+from recording.available import SQL_WORKLOADS, system_param
 
 UrlLookup = Callable[[str], str]
 READ_MODIFY_WRITE_WORKLOADS = [
@@ -58,7 +58,7 @@ def record_and_verify(
 
 
 @pytest.mark.sampled(21)
-@pytest.mark.parametrize("workload", [workload for workload in WORKLOADS if workload != "lease"])
+@pytest.mark.parametrize("workload", SQL_WORKLOADS)
 @pytest.mark.parametrize(
     ("name", "level"),
     [
