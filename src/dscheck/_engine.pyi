@@ -978,6 +978,64 @@ def near_linear(
         2**32 - 1 if unknown.
     """
 
+# -- versioned-kv
+
+class InvalidCall(ValueError):
+    """Its arguments are a row, a message, and the code of a value that continues the message, or None."""
+
+@final
+class StoreHistory:
+    """A history of a versioned-kv, compiled to steps. Raises InvalidCall for a malformed call."""
+
+    def __new__(
+        cls,
+        history: object,
+        *,
+        versions: str | None,
+        starts_empty: bool,
+        has_times: bool,
+        early: float,
+        late: float,
+        memory: int | None,
+    ) -> StoreHistory:
+        """Compile a `History`. `early` and `late` are the tolerances of an expiry, in seconds."""
+    @property
+    def versions(self) -> str | None:
+        """The kind of versions that is checked; None if the history has no versions."""
+    @property
+    def key_count(self) -> int: ...
+    @property
+    def longest_ttl(self) -> float | None: ...
+    def count_events(self) -> int: ...
+    def tests_anything(self) -> bool: ...
+    def check(self, seconds: float | None, memory: int | None) -> tuple[str, list[StoreConflict]]:
+        """Return "holds", "violated", "time", "memory" or "leases", and the conflicts of a violation."""
+
+@final
+class StoreConflict:
+    """Why an operation is impossible; `conflict.rs` describes each kind.
+
+    An operation is a row and whether its expiry is meant, or None for the initial state.
+    """
+
+    @property
+    def kind(self) -> str: ...
+    @property
+    def subject(self) -> tuple[int, bool] | None: ...
+    @property
+    def other(self) -> tuple[int, bool] | None: ...
+    @property
+    def writer(self) -> tuple[int, bool] | None: ...
+    @property
+    def cell(self) -> tuple[str, int] | None:
+        """One of "key", "lease" and "compaction", and the code of its name."""
+    @property
+    def field(self) -> str: ...
+    @property
+    def code(self) -> int | None: ...
+    @property
+    def is_out_of_turn(self) -> bool: ...
+
 # -- general linearizability and sequential consistency searches
 
 @final

@@ -93,7 +93,9 @@ pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunct
     for row in 0..columns.process.len() {
         let (function, result) = (columns.function[row] as usize, columns.result[row]);
         if takes_no_argument[function] {
-            columns.argument[row] = if drops_arguments { NIL } else { columns.argument[row] };
+            let argument = columns.argument[row];
+            let is_request = argument != result && has_field(&columns.pool, argument, &["key", "at"]);
+            columns.argument[row] = if drops_arguments && !is_request { NIL } else { argument };
         } else if may_echo[function] && result == columns.argument[row] {
             let is_boolean = matches!(columns.pool.atom_of(result), Some((BOOL, _)));
             columns.result[row] = if is_boolean { result } else { NIL };
@@ -208,6 +210,12 @@ fn as_set(pool: &mut Pool, known: &mut HashMap<i64, i64>, code: i64) -> i64 {
     let set = if items.len() == count { pool.compound(Kind::Set, &items) } else { code };
     known.insert(code, set);
     set
+}
+
+/// Whether a value is a map with one of these keys, by which the arguments of `versioned-kv` are recognised.
+pub(super) fn has_field(pool: &Pool, code: i64, names: &[&str]) -> bool {
+    let mut keys = pool.items_of(code, Kind::Map).unwrap_or_default().iter().step_by(2);
+    keys.any(|&key| names.iter().any(|name| pool.atom_of(key) == Some((TEXT, name.as_bytes()))))
 }
 
 fn has_kind(pool: &Pool, code: i64, kind: Kind) -> bool {

@@ -26,7 +26,7 @@ mod micro_operations;
 mod numbers;
 mod operation;
 pub mod out_of_core;
-mod pool;
+pub mod pool;
 mod processes;
 mod recorder;
 pub mod sources;

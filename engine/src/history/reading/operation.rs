@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::columns::{INFO, NEVER, OK};
-use super::conventions::{FormatOptions, apply_meaning, error_code};
+use super::conventions::{FormatOptions, apply_meaning, error_code, has_field};
 use super::error::ReadError;
 use super::pool::{Kind, NIL, TEXT};
 use super::recorder::{Payload, Phase, RawEvent, Recorder, outcome};
@@ -449,7 +449,8 @@ fn parse_payloads<S: Syntax>(
     let Some(begin) = fields.txn else {
         let is_named = name.is_some() || fields.is_return();
         let require_txn = !options.exact
-            && (name == Some("txn") || (name.is_none() && has_pending_transaction(recorder, fields.process)));
+            && (name == Some("txn") || (name.is_none() && has_pending_transaction(recorder, fields.process)))
+            && !is_guarded_transaction(recorder, fields.process, argument);
         let allow_txn = !options.exact && (options.jepsen || !is_named);
         let argument = parse_payload::<S>(text, recorder, options, argument, require_txn, allow_txn)?;
         return Ok((argument, parse_payload::<S>(text, recorder, options, result, require_txn, allow_txn)?));
@@ -469,6 +470,13 @@ fn parse_payloads<S: Syntax>(
 fn has_pending_transaction(recorder: &mut Recorder, process: Option<i64>) -> bool {
     let function = recorder.pending_function(process);
     function.is_some_and(|function| recorder.columns.functions[function as usize] == "txn")
+}
+
+/// Whether a `txn` is one of `versioned-kv`, which has branches instead of micro-operations.
+fn is_guarded_transaction(recorder: &mut Recorder, process: Option<i64>, argument: FieldValue) -> bool {
+    let code =
+        if let FieldValue::Code(code) = argument { Some(code) } else { recorder.pending_argument(process) };
+    code.is_some_and(|code| has_field(&recorder.columns.pool, code, &["if", "then", "else"]))
 }
 
 /// Assigns `value` to the argument or the result, and returns both.

@@ -133,6 +133,11 @@ impl Recorder {
         self.columns.function.get(pending as usize).copied()
     }
 
+    pub fn pending_argument(&mut self, process: Option<i64>) -> Option<i64> {
+        let pending = process.map_or(NONE, |process| self.processes.state_mut(process).pending);
+        self.columns.argument.get(pending as usize).copied()
+    }
+
     /// Records a note at the current position.
     pub fn note(&mut self, line: u64, phase: &str, name: String, detail: i64, time: Option<i64>) {
         let (phase, position) = (phase.to_owned(), self.next_position);

@@ -140,15 +140,20 @@ def build_account(
         left_out: the operations that the checker lists as left out; they are not counted here.
     """
     parts = count_outcomes(history, left_out)
-    activity = _measure_values(history, decisions)
-    if history.outcome.any():  # not all are OK
-        activity = measure_activity(history, decisions, check, left_out)
+    doubts: tuple[Doubt, ...]
+    is_linearizability = history.ordered_in_time and set(decisions.levels) <= {"linearizable"}
+    if decisions.is_versioned and is_linearizability:
+        doubts = ()  # that checker reports them
+    elif history.outcome.any():  # not all are OK
+        doubts = measure_activity(history, decisions, check, left_out).list_doubts(decisions)
+    else:
+        doubts = _measure_values(history, decisions).list_doubts(decisions)
     guesses = (Guess("format", history.format, "--format"), Guess("model", decisions.datatype, "--model"))
     counted = Account(
         exercised=(
             Exercise("operation" if history.micro is None else "transaction", sum(parts.values()), parts),
         ),
-        untested=activity.list_doubts(decisions),
+        untested=doubts,
     )
     own = history.account
     if len(history.functions) == 1:  # a recorder's counts for the only function would repeat the total

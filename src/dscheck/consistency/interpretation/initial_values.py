@@ -18,7 +18,7 @@ from dscheck.specifications.specification import Call, Specification, format_lit
 
 UNKNOWN_INITIAL: Final = "unknown"
 """The value of the option `initial` with which each key may have had any value."""
-_WITH_UNKNOWN: Final = ("register", "cas-register", "kv", "counter", "set")
+_WITH_UNKNOWN: Final = ("register", "cas-register", "kv", "counter", "set", "versioned-kv")
 
 
 def supports_unknown_initial(history: History, specification: Specification | None, datatype: str) -> bool:

@@ -82,6 +82,11 @@ class Decisions:
         return self.specification is not None and self.specification.keyed
 
     @property
+    def is_versioned(self) -> bool:
+        """Whether the data type is the built-in versioned-kv, whose calls only its own checker can look into."""
+        return self.datatype == "versioned-kv" and not is_own(self.specification)
+
+    @property
     def needs_order(self) -> bool:
         """Whether the order of operations matters; ids are unique or not in any order."""
         return self.datatype != "unique-ids"

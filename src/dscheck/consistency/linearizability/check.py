@@ -36,10 +36,12 @@ from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, 
 from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
+from dscheck.consistency.versioned_kv import check as versioned_kv
 from dscheck.histories.history import History
 from dscheck.specifications.counter import Counter
 from dscheck.specifications.lock import ReentrantLock
 from dscheck.specifications.specification import Specification
+from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 LEVELS: Final = ("linearizable", "sequentially-consistent", "coherent")
 """Strongest first."""
@@ -89,7 +91,10 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
     budget = Budget(limits)
 
     def run(reading: History) -> LevelResult:
-        if not state.decisions.is_initial_unknown:
+        is_initial_unknown = state.decisions.is_initial_unknown
+        if type(specification) is VersionedKeyValue and level == "linearizable":
+            return versioned_kv.check(reading, specification, budget, is_initial_unknown=is_initial_unknown)
+        if not is_initial_unknown:
             return _run_checker(reading, specification, level, budget.remaining())
         assert level == "linearizable", "other levels need a search for the initial values"
         return prelude.check(

@@ -44,13 +44,17 @@ SEARCH_ALGORITHM: Final = "search over configurations (Wing and Gong 1993, Lowe 
 _TIES: Final = "several processes invoked an operation at the instant their previous one completed"
 
 
-def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:
-    """Check that every object of the history is linearizable."""
+def require_real_time(history: History) -> None:
     if not history.ordered_in_time:
         raise DscheckError(
             f"{history.name} ({history.format}) does not record real-time order, so linearizability "
             "cannot be checked: request sequentially-consistent"
         )
+
+
+def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:
+    """Check that every object of the history is linearizable."""
+    require_real_time(history)
     budget = Budget(limits)
     pairs = positions.find_back_to_back(history)
     if pairs is None or not len(pairs.first):

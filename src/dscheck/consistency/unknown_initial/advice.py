@@ -20,6 +20,8 @@ from dscheck.histories.values import NIL
 def add_advice(state: Interpretation, results: list[LevelResult]) -> list[LevelResult]:
     """Add the advice to each witness that observes a value from before the history."""
     history, decisions = state.history, state.decisions
+    if decisions.is_versioned:  # its witnesses have the advice
+        return results
     rows = {row for result in results for one in result.anomalies for row in one.witness.operations}
     is_default = not decisions.is_initial_unknown and history.metadata.initial is None
     if not (

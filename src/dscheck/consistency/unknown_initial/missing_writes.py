@@ -41,8 +41,11 @@ def excuse_missing_writes(
     if not (violated and state.decisions.is_initial_unknown):
         return results
     margins = _mark_margins(state.history)
-    outer = margins.early | _mark_new_results(state.history, margins.late)
-    doubtful = outer | _mark_reads_of_old_versions(state)
+    if state.decisions.is_versioned:  # any result may depend on any write
+        doubtful = outer = margins.early | margins.late
+    else:
+        outer = margins.early | _mark_new_results(state.history, margins.late)
+        doubtful = outer | _mark_reads_of_old_versions(state)
     if not doubtful.any():
         return results
     remaining = select_violated(check(state.change(partial(forget_outcomes, doubtful))))

@@ -72,7 +72,7 @@ def propose(state: Interpretation, family: Family) -> Registers | Lists | None:
     if family not in (Family.OBJECTS, Family.TRANSACTIONS, Family.SESSIONS):
         return None
     if history.micro is None:
-        if state.decisions.datatype in ("set", "counter") or not can_rename(history):
+        if state.decisions.datatype in ("set", "counter", "versioned-kv") or not can_rename(history):
             return None
     elif APPEND in history.micro.kinds or state.decisions.datatype == "list-append":
         return None if family is Family.OBJECTS else Lists(history)

@@ -1,0 +1,163 @@
+//! The contents of the store, with an undo log and an incremental fingerprint.
+
+use super::operation::{Comparison, Entry, Field, Key, Lifetime, Origin, Schema, Span};
+use crate::util::hashing::{FastMap, hash};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Cell {
+    pub entry: Entry,
+    pub lifetime: Lifetime,
+    /// The number of the list of comparisons that its unknown fields must satisfy; 0 for none.
+    pub constraints: u32,
+    pub writer: Origin,
+}
+
+impl Cell {
+    pub fn new(entry: Entry, lifetime: Lifetime, writer: Origin) -> Cell {
+        Cell { entry, lifetime, constraints: 0, writer }
+    }
+
+    fn fingerprint(&self, key: Key) -> u128 {
+        let lifetime = match self.lifetime {
+            Lifetime::Forever => -1,
+            Lifetime::Initial => -2,
+            Lifetime::Timer(row) => i64::from(row),
+            Lifetime::Lease(lease) => -3 - i64::from(lease),
+        };
+        let Entry([exists, value, version, created, writes]) = self.entry;
+        fingerprint(&[key.into(), exists, value, version, created, writes, lifetime, self.constraints.into()])
+    }
+}
+
+/// Returns a 128-bit hash.
+pub fn fingerprint(words: &[i64]) -> u128 {
+    let (mut low, mut high) = (words.len() as u64, 0);
+    for &word in words {
+        // Three Feistel rounds, which lose nothing of the state.
+        low ^= word as u64;
+        high ^= hash(low);
+        low ^= hash(high);
+        high ^= hash(low);
+        low = low.rotate_left(1).wrapping_add(high);
+    }
+    (u128::from(high) << 64) | u128::from(low)
+}
+
+enum Change {
+    Cell(Key, Cell),
+    Tag(Key, i64),
+}
+
+/// A state to return to.
+#[derive(Clone, Copy, Default)]
+pub struct Mark {
+    changes: usize,
+    pub fingerprint: u128,
+}
+
+pub struct Cells {
+    cells: Vec<Cell>,
+    /// A bit for each cell that exists or may exist.
+    occupied: Vec<u64>,
+    /// The values of the tags that no result shows with their value.
+    tags: FastMap<(Key, i64), (i64, Origin)>,
+    constraints: Vec<Vec<Comparison>>,
+    constraint_numbers: FastMap<Vec<Comparison>, u32>,
+    undo_log: Vec<Change>,
+    fingerprint: u128,
+}
+
+impl Cells {
+    pub fn new(schema: &Schema) -> Cells {
+        let count = schema.names.len();
+        let mut cells = Cells {
+            cells: vec![Cell::new(Entry::ABSENT, Lifetime::Forever, Origin::Initial); count],
+            occupied: vec![0; count.div_ceil(64)],
+            tags: FastMap::default(),
+            constraints: vec![Vec::new()],
+            constraint_numbers: FastMap::default(),
+            undo_log: Vec::new(),
+            fingerprint: 0,
+        };
+        if !schema.starts_empty {
+            for key in 0..count as Key {
+                cells.write(key, Cell::new(Entry::ANY, Lifetime::Initial, Origin::Initial));
+            }
+        }
+        let compacted =
+            if schema.starts_empty { Entry::PRESENT.with(Field::Value, -1) } else { Entry::PRESENT };
+        cells.write(schema.compaction(), Cell::new(compacted, Lifetime::Forever, Origin::Initial));
+        cells
+    }
+
+    pub fn get(&self, key: Key) -> &Cell {
+        &self.cells[key as usize]
+    }
+
+    pub fn set(&mut self, key: Key, cell: Cell) {
+        let old = *self.get(key);
+        self.undo_log.push(Change::Cell(key, old));
+        self.fingerprint ^= old.fingerprint(key) ^ cell.fingerprint(key);
+        self.write(key, cell);
+    }
+
+    fn write(&mut self, key: Key, cell: Cell) {
+        let (word, bit) = (&mut self.occupied[key as usize / 64], 1 << (key % 64));
+        *word = if cell.entry[Field::Exists] == 0 { *word & !bit } else { *word | bit };
+        self.cells[key as usize] = cell;
+    }
+
+    /// Returns the first cell of a span that exists or may exist, and moves the span's start past it.
+    pub fn next_occupied(&self, span: &mut Span) -> Option<Key> {
+        while span.start < span.end {
+            let bits = self.occupied[span.start as usize / 64] >> (span.start % 64);
+            if bits != 0 {
+                let key = span.start + bits.trailing_zeros();
+                span.start = key + 1;
+                return (key < span.end).then_some(key);
+            }
+            span.start = (span.start + 1).next_multiple_of(64);
+        }
+        None
+    }
+
+    pub fn tagged_value(&self, key: Key, tag: i64) -> Option<&(i64, Origin)> {
+        self.tags.get(&(key, tag))
+    }
+
+    pub fn add_tag(&mut self, key: Key, tag: i64, value: i64, writer: Origin) {
+        self.tags.insert((key, tag), (value, writer));
+        self.undo_log.push(Change::Tag(key, tag));
+        self.fingerprint ^= fingerprint(&[key.into(), tag, value]);
+    }
+
+    pub fn constraints(&self, key: Key) -> &[Comparison] {
+        &self.constraints[self.get(key).constraints as usize]
+    }
+
+    pub fn number_constraints(&mut self, mut constraints: Vec<Comparison>) -> u32 {
+        if constraints.is_empty() {
+            return 0;
+        }
+        constraints.sort_unstable();
+        *self.constraint_numbers.entry(constraints).or_insert_with_key(|constraints| {
+            self.constraints.push(constraints.clone());
+            self.constraints.len() as u32 - 1
+        })
+    }
+
+    pub fn mark(&self) -> Mark {
+        Mark { changes: self.undo_log.len(), fingerprint: self.fingerprint }
+    }
+
+    pub fn undo(&mut self, mark: Mark) {
+        while self.undo_log.len() > mark.changes {
+            match self.undo_log.pop() {
+                Some(Change::Cell(key, cell)) => self.write(key, cell),
+                Some(Change::Tag(key, tag)) => drop(self.tags.remove(&(key, tag))),
+                None => {}
+            }
+        }
+        self.fingerprint = mark.fingerprint;
+    }
+}

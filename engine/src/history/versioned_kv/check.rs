@@ -1,0 +1,165 @@
+//! Decides a history by running searches in rounds of growing effort.
+//!
+//! A focused search finds most linearizations quickly, and a relaxed search of one key proves most violations.
+//! The complete search decides the rest. Effort is counted in steps, so the result is deterministic.
+
+use super::cells::Cells;
+use super::compile::Compiled;
+use super::conflict::Conflict;
+use super::observations::Observations;
+use super::operation::{Key, Operation, Schema, Versions};
+use super::partition::{find_components, project};
+use super::search::{Strategy, Verdict, search};
+use super::store::Problem;
+use crate::util::budget::{Budget, StopReason};
+
+/// The factor by which each round raises the limits below.
+const GROWTH: u64 = 4;
+/// The steps without progress after which a search gives up.
+const PATIENCE: u64 = 200_000;
+/// A search that is to prove a violation backtracks over all operations, and gets this many more steps for each.
+const STEPS_PER_OPERATION: u64 = 20;
+/// The pending operations that a focused search considers.
+const WIDTH: u64 = 256;
+/// The keys onto which a component is projected.
+const PROJECTIONS: u64 = 4;
+
+pub enum Decision {
+    Holds,
+    /// The most relevant conflict is first.
+    Violated(Vec<Conflict>),
+    /// Each key is linearizable by itself. All together are not, unless initial entries shared a lease.
+    DependsOnInitialLeases,
+}
+
+pub fn check(compiled: &Compiled, budget: &Budget) -> Result<Decision, StopReason> {
+    let Compiled { ref schema, versions, ref operations, conflict, .. } = *compiled;
+    if let Some(conflict) = conflict {
+        return Ok(Decision::Violated(vec![conflict]));
+    }
+    let groups = if versions.are_revisions() {
+        vec![operations.iter().collect()]
+    } else {
+        find_components(schema, operations)
+    };
+    let mut components: Vec<_> =
+        groups.into_iter().map(|operations| Component { operations, open_keys: None }).collect();
+    let mut checker = Checker { schema, cells: Cells::new(schema), effort: 1, budget };
+    while !components.is_empty() {
+        for mut component in std::mem::take(&mut components) {
+            match checker.decide(&mut component, versions)? {
+                Some(Decision::Holds) => {}
+                Some(decision) => return Ok(decision),
+                None => components.push(component),
+            }
+        }
+        checker.effort *= GROWTH;
+    }
+    Ok(Decision::Holds)
+}
+
+struct Component<'a> {
+    operations: Vec<&'a Operation>,
+    /// The cells whose projection may still show a violation; `None` until they are needed.
+    open_keys: Option<Vec<Key>>,
+}
+
+struct Checker<'a> {
+    schema: &'a Schema,
+    cells: Cells,
+    effort: u64,
+    budget: &'a Budget<'a>,
+}
+
+impl Checker<'_> {
+    /// Runs one round on a component. Returns `None` if that needs more effort.
+    fn decide(
+        &mut self,
+        component: &mut Component,
+        versions: Versions,
+    ) -> Result<Option<Decision>, StopReason> {
+        let (schema, operations) = (self.schema, &component.operations[..]);
+        let problem = match Observations::new(operations, versions) {
+            Ok(observations) => Problem { schema, versions, operations, observations },
+            Err(conflict) => return Ok(Some(Decision::Violated(vec![conflict]))),
+        };
+        let (mut verdict, mut conflicts) =
+            self.search(&problem, Strategy::Focused((self.effort * WIDTH) as usize))?;
+        if verdict == Verdict::Holds {
+            return Ok(Some(Decision::Holds));
+        }
+        // A projection also has the better witness, as it is about one key.
+        let open_keys = component.open_keys.get_or_insert_with(|| list_shared_cells(operations));
+        if let Some(conflicts) = self.refute_by_projection(&problem, open_keys, &conflicts)? {
+            return Ok(Some(Decision::Violated(conflicts)));
+        }
+        for strategy in [Strategy::Relaxed, Strategy::Complete] {
+            if matches!(verdict, Verdict::GaveUp | Verdict::Inconclusive) {
+                (verdict, conflicts) = self.search(&problem, strategy)?;
+            }
+        }
+        // The store lets each initial entry expire in a revision of its own, but those of a lease share one.
+        let may_share_lease = versions.are_revisions() && !schema.starts_empty && !schema.leased.is_empty();
+        Ok(match verdict {
+            Verdict::Holds => Some(Decision::Holds),
+            Verdict::Violated if may_share_lease && count_keys(schema, operations) > 1 => {
+                open_keys.is_empty().then_some(Decision::DependsOnInitialLeases)
+            }
+            Verdict::Violated => Some(Decision::Violated(conflicts)),
+            Verdict::GaveUp | Verdict::Inconclusive => None,
+        })
+    }
+
+    /// Checks the projections onto some keys, those with conflicts first, and removes the keys that hold.
+    fn refute_by_projection(
+        &mut self,
+        problem: &Problem,
+        open_keys: &mut Vec<Key>,
+        conflicts: &[Conflict],
+    ) -> Result<Option<Vec<Conflict>>, StopReason> {
+        let versions = if problem.versions.are_revisions() { Versions::Revisions } else { problem.versions };
+        open_keys.sort_unstable_by_key(|&key| {
+            (conflicts.iter().take_while(|one| one.key != Some(key)).count(), key)
+        });
+        let count = open_keys.len().min((self.effort * PROJECTIONS) as usize);
+        for key in open_keys.drain(..count).collect::<Vec<_>>() {
+            self.budget.poll()?;
+            let projection = project(self.schema, problem.operations, key);
+            let mut part = Component { operations: projection.iter().collect(), open_keys: Some(Vec::new()) };
+            match self.decide(&mut part, versions)? {
+                Some(Decision::Violated(conflicts)) => return Ok(Some(conflicts)),
+                Some(_) => {}
+                None => open_keys.push(key),
+            }
+        }
+        Ok(None)
+    }
+
+    fn search(
+        &mut self,
+        problem: &Problem,
+        strategy: Strategy,
+    ) -> Result<(Verdict, Vec<Conflict>), StopReason> {
+        let size = if matches!(strategy, Strategy::Focused(_)) { 0 } else { problem.operations.len() as u64 };
+        let patience = self.effort.saturating_mul(PATIENCE + STEPS_PER_OPERATION * size);
+        search(problem, &mut self.cells, strategy, patience, self.budget)
+    }
+}
+
+/// Returns the cells of the operations if there are several, and otherwise none.
+fn list_shared_cells(operations: &[&Operation]) -> Vec<Key> {
+    let mut spans = Vec::new();
+    for operation in operations {
+        operation.visit_keys(&mut |span| spans.push((span.start, span.end)));
+    }
+    spans.sort_unstable();
+    let mut cells: Vec<Key> = Vec::new();
+    for (start, end) in spans {
+        cells.extend(start.max(cells.last().map_or(0, |last| last + 1))..end);
+    }
+    if cells.len() > 1 { cells } else { Vec::new() }
+}
+
+fn count_keys(schema: &Schema, operations: &[&Operation]) -> usize {
+    list_shared_cells(operations).partition_point(|&cell| cell < schema.key_count)
+}

@@ -1,0 +1,81 @@
+//! Numbers the keys in their order, so that a range of keys is a range of numbers.
+
+use std::mem::discriminant;
+
+use super::values::{Fields, Parsed, Scalar, Values, expected, invalid};
+use crate::history::reading::pool::NIL;
+use crate::history::versioned_kv::operation::{Key, Span, only};
+use crate::util::hashing::{FastMap, FastSet};
+
+pub struct Keys<'a> {
+    values: &'a Values<'a>,
+    /// Each key with its code.
+    pub sorted: Vec<(Scalar, i64)>,
+    numbers: FastMap<i64, Key>,
+}
+
+impl<'a> Keys<'a> {
+    /// Nil is a key only in a history that has no other.
+    pub fn new(values: &'a Values<'a>, codes: &FastSet<i64>) -> Self {
+        let named = codes.iter().filter(|&&code| code != NIL || codes.len() == 1);
+        let mut sorted: Vec<_> = named.map(|&code| (values.scalar(code), code)).collect();
+        sorted.sort_unstable();
+        let numbers = sorted.iter().map(|&(_, code)| code).zip(0..).collect();
+        Keys { values, sorted, numbers }
+    }
+
+    pub fn number(&self, code: Option<i64>) -> Parsed<Key> {
+        self.numbers.get(&code.unwrap_or(NIL)).map_or_else(|| invalid("a key is missing"), |&key| Ok(key))
+    }
+
+    pub fn all(&self) -> Span {
+        0..self.sorted.len() as Key
+    }
+
+    /// Takes the fields that select several keys, and returns sorted spans; `None` if there are no such fields.
+    pub fn take_selection(&self, fields: &mut Fields) -> Parsed<Option<Vec<Span>>> {
+        if let Some(codes) = fields.list("keys")? {
+            let mut keys = codes.iter().map(|&code| self.number(Some(code))).collect::<Parsed<Vec<_>>>()?;
+            keys.sort_unstable();
+            keys.dedup();
+            return Ok(Some(keys.into_iter().map(only).collect()));
+        }
+        let span = match fields.take("prefix") {
+            Some(prefix) => self.find_prefix(prefix)?,
+            None => match (fields.take("start"), fields.take("end")) {
+                (None, None) => return Ok(None),
+                (start, end) => {
+                    let start = start.map_or(Ok(0), |code| self.find_bound("start", code))?;
+                    let end = end.map_or(Ok(self.all().end), |code| self.find_bound("end", code))?;
+                    start..end.max(start)
+                }
+            },
+        };
+        Ok(Some(vec![span]))
+    }
+
+    fn find_prefix(&self, code: i64) -> Parsed<Span> {
+        let Scalar::Text(prefix) = self.values.scalar(code) else {
+            return expected("prefix", "a string", code);
+        };
+        if prefix.is_empty() {
+            return Ok(self.all());
+        }
+        let start = self.find_bound("prefix", code)?;
+        let has_prefix =
+            |(key, _): &(Scalar, i64)| matches!(key, Scalar::Text(text) if text.starts_with(&prefix));
+        Ok(start..start + self.sorted[start as usize..].partition_point(has_prefix) as Key)
+    }
+
+    /// Returns the first key that is not less than a bound.
+    fn find_bound(&self, name: &str, code: i64) -> Parsed<Key> {
+        let bound = self.values.scalar(code);
+        let mut extremes = self.sorted.first().into_iter().chain(self.sorted.last());
+        if !matches!(bound, Scalar::Integer(_) | Scalar::Text(_))
+            || extremes.any(|(key, code)| *code != NIL && discriminant(key) != discriminant(&bound))
+        {
+            return expected(name, "of the same type as all keys, a string or an integer", code);
+        }
+        Ok(self.sorted.partition_point(|(key, _)| *key < bound) as Key)
+    }
+}

@@ -1,0 +1,335 @@
+//! Validates the recorded calls, and compiles them to operations.
+
+mod expiry;
+mod keys;
+mod reads;
+mod survey;
+pub mod values;
+mod watches;
+mod writes;
+
+use self::expiry::Timer;
+use self::keys::Keys;
+use self::survey::Survey;
+use self::values::{Fields, Invalid, Parsed, Scalar, Values, expected, invalid};
+use self::watches::Stream;
+use super::conflict::{Conflict, Kind};
+use super::operation::{
+    ANONYMOUS, Field, Key, Moment, Operation, Origin, Schema, Step, Versions, visit_steps,
+};
+use super::partition::split_by_key;
+use crate::history::reading::pool::{self, NIL};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::FastMap;
+
+/// A recorded call that did not fail. `result` and `returned` are `None` if its outcome is unknown.
+pub struct Row<'a> {
+    pub number: u32,
+    pub process: i64,
+    pub function: &'a str,
+    pub key: i64,
+    pub argument: i64,
+    pub result: Option<i64>,
+    pub invoked: Moment,
+    pub returned: Option<Moment>,
+}
+
+pub struct Options {
+    pub versions: Option<Versions>,
+    pub starts_empty: bool,
+    pub has_times: bool,
+    /// The nanoseconds by which an expiry may be early.
+    pub early: i64,
+    pub late: i64,
+}
+
+pub struct Compiled {
+    pub schema: Schema,
+    pub versions: Versions,
+    /// In the order of their invocations.
+    pub operations: Vec<Operation>,
+    /// The first result that is impossible in any state.
+    pub conflict: Option<Conflict>,
+    pub has_versions: bool,
+    /// Nanoseconds.
+    pub longest_ttl: Option<i64>,
+}
+
+pub enum Failure {
+    Invalid(u32, Invalid),
+    Stopped(StopReason),
+}
+
+/// Compiles rows that are in the order of their invocations.
+pub fn compile<'a>(
+    values: &'a Values<'a>,
+    rows: &[Row],
+    options: &'a Options,
+    budget: &Budget,
+) -> Result<Compiled, Failure> {
+    let mut survey = Survey::default();
+    for row in rows {
+        budget.check().map_err(Failure::Stopped)?;
+        survey.add(values, row);
+    }
+    let mut compiler = Compiler::new(values, &survey, options);
+    for row in rows {
+        budget.check().map_err(Failure::Stopped)?;
+        compiler.add(row).map_err(|error| Failure::Invalid(row.number, error))?;
+    }
+    compiler.add_expiries();
+    let longest_ttl = compiler.timers.iter().filter_map(|timer| timer.ttl).max();
+    // Keys that the history never names may have been deleted, with a revision that it cannot explain.
+    let may_skip = !compiler.schema.starts_empty && (compiler.deletes_ranges || compiler.has_expiry());
+    let Compiler { mut schema, mut versions, mut operations, conflict, .. } = compiler;
+    if may_skip && versions == Versions::Consecutive {
+        versions = Versions::Revisions;
+    }
+    for keys in &mut schema.leased {
+        keys.sort_unstable();
+        keys.dedup();
+    }
+    operations.sort_by_key(|operation| operation.invoked);
+    anonymize_unread_values(&mut operations);
+    let has_versions = survey.has_versions || survey.has_revisions;
+    Ok(Compiled { schema, versions, operations, conflict, has_versions, longest_ttl })
+}
+
+/// A call, or a step of a transaction, while it is compiled.
+struct Call<'a> {
+    row: &'a Row<'a>,
+    /// Its key, unless that has been taken.
+    key: Option<i64>,
+    argument: Fields<'a>,
+    /// Empty unless `has_result`.
+    result: Fields<'a>,
+    has_result: bool,
+    is_nested: bool,
+    is_atomic: bool,
+    /// Each mention of the store's revision after the call.
+    revisions: Vec<i64>,
+    steps: Vec<Step>,
+}
+
+impl Call<'_> {
+    fn conflict(&self, kind: Kind) -> Conflict {
+        Conflict::new(kind, Origin::Call(self.row.number))
+    }
+
+    fn finish(&self) -> Parsed<()> {
+        self.argument.finish()?;
+        self.result.finish()?;
+        self.key.map_or(Ok(()), |key| expected("the key", "left out", key))
+    }
+}
+
+struct Compiler<'a> {
+    values: &'a Values<'a>,
+    options: &'a Options,
+    versions: Versions,
+    keys: Keys<'a>,
+    leases: FastMap<i64, Key>,
+    schema: Schema,
+    /// The watches, by the codes of their process, key and argument.
+    streams: FastMap<[i64; 3], Stream>,
+    timers: Vec<Timer>,
+    deletes_ranges: bool,
+    operations: Vec<Operation>,
+    conflict: Option<Conflict>,
+}
+
+impl<'a> Compiler<'a> {
+    fn new(values: &'a Values<'a>, survey: &Survey, options: &'a Options) -> Self {
+        let keys = Keys::new(values, &survey.keys);
+        let schema = Schema {
+            names: keys.sorted.iter().map(|&(_, code)| code).chain([NIL]).collect(),
+            key_count: keys.all().end,
+            leased: Vec::new(),
+            starts_empty: options.starts_empty,
+            has_created: survey.has_created,
+            has_writes: survey.has_writes,
+        };
+        Compiler {
+            values,
+            options,
+            versions: options.versions.unwrap_or(survey.guess_versions()),
+            keys,
+            leases: FastMap::default(),
+            schema,
+            streams: FastMap::default(),
+            timers: Vec::new(),
+            deletes_ranges: false,
+            operations: Vec::new(),
+            conflict: None,
+        }
+    }
+
+    fn add(&mut self, row: &'a Row<'a>) -> Parsed<()> {
+        let mut call = self.begin(row, row.function, self.expand_argument(row)?, row.result)?;
+        if row.key != NIL && call.key.replace(row.key).is_some_and(|key| key != row.key) {
+            return invalid("the argument has another key than the operation");
+        }
+        if row.function != "watch" {
+            call.revisions.extend(self.take_revision(&mut call.result, "revision")?);
+        }
+        self.dispatch(row.function, &mut call)?;
+        let revision = call.revisions.first().copied();
+        if call.revisions.iter().any(|&other| Some(other) != revision) {
+            self.report(call.conflict(Kind::Inconsistent));
+        }
+        call.steps.shrink_to_fit();
+        let Row { number, process, invoked, returned, .. } = *row;
+        let operation = Operation {
+            origin: Origin::Call(number),
+            process,
+            invoked,
+            returned,
+            revision,
+            steps: call.steps,
+        };
+        if !call.is_atomic {
+            self.operations.extend(split_by_key(&operation));
+        } else if returned.is_some() || !operation.is_read_only() {
+            self.operations.push(operation);
+        }
+        Ok(())
+    }
+
+    fn begin(
+        &self,
+        row: &'a Row<'a>,
+        function: &str,
+        mut argument: Fields<'a>,
+        result: Option<i64>,
+    ) -> Parsed<Call<'a>> {
+        Ok(Call {
+            row,
+            key: argument.take("key"),
+            argument,
+            result: self.expand_result(function, result)?,
+            has_result: result.is_some(),
+            is_nested: false,
+            is_atomic: true,
+            revisions: Vec::new(),
+            steps: Vec::new(),
+        })
+    }
+
+    fn dispatch(&mut self, function: &str, call: &mut Call<'a>) -> Parsed<()> {
+        match function {
+            "get" => self.read_at_revision(call, Self::get),
+            "range" => self.read_at_revision(call, Self::range),
+            "put" | "cas" => self.put(call, function == "cas"),
+            "delete" => self.delete(call),
+            "txn" => self.transaction(call),
+            "compact" => self.compact(call),
+            "expire" => self.expire(call),
+            "grant" | "renew" | "revoke" => self.change_lease(call),
+            "watch" => self.watch(call),
+            _ => invalid("versioned-kv has no such function"),
+        }?;
+        call.finish()
+    }
+
+    /// Returns the fields that an argument stands for, also in a short form.
+    fn expand_argument(&self, row: &Row) -> Parsed<Fields<'a>> {
+        let (values, name) = (self.values, "the argument");
+        match (row.function, values.items(row.argument, pool::Kind::List)) {
+            ("cas", Some(&[old, new])) => {
+                Ok(values.fields(name, NIL)?.with("if_value", old).with("value", new))
+            }
+            ("cas", _) => values
+                .fields(name, row.argument)
+                .or_else(|_| expected(name, "[old, new] or a map", row.argument)),
+            ("put", _) => values.fields_or(name, row.argument, "value"),
+            _ => values.fields(name, row.argument),
+        }
+    }
+
+    fn expand_result(&self, function: &str, result: Option<i64>) -> Parsed<Fields<'a>> {
+        let (values, name) = (self.values, "the result");
+        let Some(code) = result else { return values.fields(name, NIL) };
+        match function {
+            "get" => values.fields_or(name, code, "value"),
+            "range" => values.fields_or(name, code, "entries"),
+            "watch" => values.fields_or(name, code, "events"),
+            _ => match values.scalar(code) {
+                Scalar::Boolean(_) => values.fields_or(name, code, "succeeded"),
+                Scalar::Integer(_) if function == "delete" => values.fields_or(name, code, "count"),
+                Scalar::Text(text) if text.eq_ignore_ascii_case(b"ok") => values.fields(name, NIL),
+                _ => values.fields(name, code).or_else(|_| expected(name, "a map, true, false or nil", code)),
+            },
+        }
+    }
+
+    fn require_revisions(&self, name: &str) -> Parsed<()> {
+        if self.versions.are_revisions() {
+            return Ok(());
+        }
+        invalid(&format!("{name} needs versions=revisions or consecutive, not {}", self.versions.name()))
+    }
+
+    fn take_revision(&self, fields: &mut Fields, name: &str) -> Parsed<Option<i64>> {
+        let revision = fields.natural(name)?;
+        if revision.is_some() {
+            self.require_revisions(name)?;
+        }
+        Ok(revision)
+    }
+
+    fn take_version(&self, fields: &mut Fields, name: &str) -> Parsed<Option<i64>> {
+        if self.versions.are_revisions() { fields.natural(name) } else { Ok(fields.take(name)) }
+    }
+
+    fn report(&mut self, conflict: Conflict) {
+        self.conflict.get_or_insert(conflict);
+    }
+}
+
+/// Replaces the values of pending writes that occur nowhere else, which makes those writes interchangeable.
+fn anonymize_unread_values(operations: &mut [Operation]) {
+    fn replace(steps: &mut [Step], change: &mut dyn FnMut(&mut i64)) {
+        for step in steps {
+            match step {
+                Step::Put { value, .. } if *value < ANONYMOUS => change(value),
+                Step::Either(first, second) => {
+                    replace(first, change);
+                    replace(second, change);
+                }
+                _ => {}
+            }
+        }
+    }
+    let mut counts: FastMap<i64, usize> = FastMap::default();
+    for operation in operations.iter_mut().filter(|operation| operation.returned.is_none()) {
+        replace(&mut operation.steps, &mut |value| counts.extend([(*value, 0)]));
+    }
+    let mut count = |value: i64| {
+        if let Some(count) = counts.get_mut(&value) {
+            *count += 1;
+        }
+    };
+    for operation in operations.iter() {
+        visit_steps(&operation.steps, &mut |step| match step {
+            Step::Put { value, .. } => count(*value),
+            Step::Read(_, entry) => count(entry[Field::Value]),
+            Step::Guard(comparisons, _) => {
+                comparisons.iter().filter(|one| one.field == Field::Value).for_each(|one| count(one.operand));
+            }
+            Step::Watch(response) => {
+                for event in &response.events {
+                    count(event.entry[Field::Value]);
+                    count(event.previous[Field::Value]);
+                }
+            }
+            _ => {}
+        });
+    }
+    for operation in operations.iter_mut().filter(|operation| operation.returned.is_none()) {
+        replace(&mut operation.steps, &mut |value| {
+            if counts[value] == 1 {
+                *value = ANONYMOUS;
+            }
+        });
+    }
+}

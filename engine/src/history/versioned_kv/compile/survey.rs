@@ -1,0 +1,92 @@
+//! A first pass over the calls, for what must be known to compile any of them.
+
+use super::Row;
+use super::values::{Scalar, Values};
+use crate::history::reading::pool::{Kind, NIL};
+use crate::history::versioned_kv::operation::Versions;
+use crate::util::hashing::FastSet;
+
+/// A tag with fewer letters and digits than this, such as `W/"v3"`, may be a counter.
+const MIN_OPAQUE_TAG_LENGTH: usize = 8;
+
+#[derive(Default)]
+pub struct Survey {
+    pub keys: FastSet<i64>,
+    pub has_created: bool,
+    pub has_writes: bool,
+    pub has_versions: bool,
+    pub has_revisions: bool,
+    has_opaque_tags: bool,
+}
+
+impl Survey {
+    pub fn add(&mut self, values: &Values, row: &Row) {
+        self.keys.insert(row.key);
+        self.has_revisions |= row.function == "watch";
+        self.add_map(values, row.argument);
+        if let Some(result) = row.result {
+            self.add_result(values, result, matches!(row.function, "range" | "watch"));
+        }
+    }
+
+    /// Returns the default of the option `versions`.
+    pub fn guess_versions(&self) -> Versions {
+        if self.has_revisions {
+            Versions::Revisions
+        } else if self.has_versions && !self.has_opaque_tags {
+            Versions::Reusable
+        } else {
+            Versions::Tags
+        }
+    }
+
+    fn add_result(&mut self, values: &Values, code: i64, may_list_keys: bool) {
+        self.add_map(values, code);
+        if may_list_keys {
+            self.add_list(values, code);
+        }
+    }
+
+    /// Adds a list of maps or keys.
+    fn add_list(&mut self, values: &Values, code: i64) {
+        for &item in values.items(code, Kind::List).unwrap_or_default() {
+            if values.items(item, Kind::Map).is_some() {
+                self.add_map(values, item);
+            } else {
+                self.keys.insert(item);
+            }
+        }
+    }
+
+    fn add_map(&mut self, values: &Values, map: i64) {
+        for pair in values.items(map, Kind::Map).unwrap_or_default().chunks(2) {
+            let code = pair[1];
+            match &*values.text(pair[0]) {
+                _ if code == NIL => {}
+                b"key" => self.keys.extend([code]),
+                b"keys" | b"entries" | b"events" | b"if" | b"then" | b"else" => self.add_list(values, code),
+                b"previous" => self.add_map(values, code),
+                b"results" => {
+                    for &result in values.items(code, Kind::List).unwrap_or_default() {
+                        self.add_result(values, result, true);
+                    }
+                }
+                b"version" | b"if_version" => {
+                    self.has_versions = true;
+                    self.has_opaque_tags = self.has_opaque_tags || is_opaque(&values.scalar(code));
+                }
+                b"created" => (self.has_created, self.has_revisions) = (true, true),
+                b"revision" | b"at" => self.has_revisions = true,
+                b"writes" => self.has_writes = true,
+                _ => {}
+            }
+        }
+    }
+}
+
+fn is_opaque(tag: &Scalar) -> bool {
+    let Scalar::Text(text) = tag else { return false };
+    let first_digit = text.iter().position(u8::is_ascii_digit).unwrap_or(0);
+    text.iter().filter(|byte| byte.is_ascii_alphanumeric()).count() >= MIN_OPAQUE_TAG_LENGTH
+        && text[first_digit..].iter().any(u8::is_ascii_alphabetic)
+}

@@ -1,0 +1,190 @@
+//! Compiles `put`, `delete` and `txn`.
+//!
+//! A pending write is compiled as if it had succeeded, since a refused one equals one that never ran.
+
+use super::reads::count_steps;
+use super::values::{Parsed, invalid};
+use super::{Call, Compiler};
+use crate::history::versioned_kv::conflict::Kind;
+use crate::history::versioned_kv::operation::{
+    Comparison, Entry, Field, Key, Lifetime, Relation, Step, UNKNOWN, only,
+};
+
+impl<'a> Compiler<'a> {
+    pub(super) fn put(&mut self, call: &mut Call, needs_condition: bool) -> Parsed<()> {
+        let key = self.keys.number(call.key.take())?;
+        let value = call.argument.take("value").unwrap_or(UNKNOWN);
+        let conditions = self.take_conditions(call, key)?;
+        if needs_condition && conditions.is_empty() {
+            return invalid("a condition is missing");
+        }
+        let lease = call.argument.take("lease").map(|code| self.number_lease(code));
+        let ttl = if call.is_nested || lease.is_some() { None } else { self.take_ttl(&mut call.argument)? };
+        let succeeded = call.result.boolean("succeeded")? != Some(false);
+        if let Some(lease) = lease.filter(|_| !call.is_nested) {
+            if call.result.word("error", &["no-lease"])?.is_some() {
+                call.steps.push(Step::Read(lease, Entry::ABSENT));
+                return Ok(());
+            }
+        }
+        if !succeeded && conditions.is_empty() {
+            return invalid(
+                "it has no condition, so it cannot be refused; if it had no effect, its outcome is fail",
+            );
+        }
+        self.check_old_entry(call, key, conditions, succeeded)?;
+        if !succeeded {
+            return Ok(());
+        }
+        let mut tag = self.take_version(&mut call.result, "version")?;
+        if self.versions.are_revisions() {
+            call.revisions.extend(tag.take());
+        }
+        let lifetime = match lease {
+            Some(lease) => {
+                self.schema.leased[(lease - self.schema.key_count - 1) as usize].push(key);
+                call.steps.push(Step::Read(lease, Entry::PRESENT));
+                Lifetime::Lease(lease)
+            }
+            None => self.start_timer(call.row, key, ttl),
+        };
+        call.steps.push(Step::Put { key, value, tag: tag.unwrap_or(UNKNOWN), lifetime });
+        Ok(())
+    }
+
+    pub(super) fn delete(&mut self, call: &mut Call) -> Parsed<()> {
+        let succeeded = call.result.boolean("succeeded")? != Some(false);
+        let mut count = call.result.natural("count")?;
+        if !succeeded && count.replace(0).is_some_and(|count| count > 0) {
+            self.report(call.conflict(Kind::Inconsistent));
+        }
+        if let Some(spans) = self.keys.take_selection(&mut call.argument)? {
+            self.deletes_ranges = true;
+            call.steps.extend(count.into_iter().flat_map(|count| count_steps(&spans, count)));
+            if count != Some(0) {
+                call.steps.extend(spans.into_iter().map(Step::Delete));
+            }
+            return Ok(());
+        }
+        let key = self.keys.number(call.key.take())?;
+        let conditions = self.take_conditions(call, key)?;
+        let is_refused = !succeeded && !conditions.is_empty();
+        self.check_old_entry(call, key, conditions, succeeded)?;
+        match count {
+            _ if is_refused => {}
+            None => call.steps.push(Step::Delete(only(key))),
+            Some(0) => call.steps.push(Step::Read(key, Entry::ABSENT)),
+            Some(1) => call.steps.extend([Step::Read(key, Entry::PRESENT), Step::Delete(only(key))]),
+            Some(_) => self.report(call.conflict(Kind::Inconsistent)),
+        }
+        Ok(())
+    }
+
+    fn take_conditions(&self, call: &mut Call, key: Key) -> Parsed<Vec<Comparison>> {
+        if call.is_nested {
+            return Ok(Vec::new());
+        }
+        let argument = &mut call.argument;
+        let operands = [
+            (Field::Exists, (argument.boolean("if_absent")? == Some(true)).then_some(0)),
+            (Field::Exists, (argument.boolean("if_present")? == Some(true)).then_some(1)),
+            (Field::Value, argument.nullable("if_value")),
+            (Field::Version, self.take_version(argument, "if_version")?),
+        ];
+        Ok(operands
+            .into_iter()
+            .filter_map(|(field, operand)| Some(Comparison::equal(key, field, operand?)))
+            .collect())
+    }
+
+    fn check_old_entry(
+        &self,
+        call: &mut Call,
+        key: Key,
+        conditions: Vec<Comparison>,
+        succeeded: bool,
+    ) -> Parsed<()> {
+        let previous = self.take_previous(&mut call.result)?;
+        if previous != Entry::ANY {
+            call.steps.push(Step::Read(key, previous));
+        }
+        if !conditions.is_empty() {
+            call.steps.push(Step::Guard(conditions, succeeded));
+        }
+        Ok(())
+    }
+
+    pub(super) fn transaction(&mut self, call: &mut Call<'a>) -> Parsed<()> {
+        let codes = call.argument.list("if")?.unwrap_or_default();
+        let comparisons = codes.iter().map(|&code| self.comparison(code)).collect::<Parsed<Vec<_>>>()?;
+        let succeeded = call.result.boolean("succeeded")?;
+        if call.has_result && succeeded.is_none() && !comparisons.is_empty() {
+            return invalid("the result lacks succeeded, which says whether the comparisons were true");
+        }
+        let (succeeded, results) = (succeeded != Some(false), call.result.list("results")?);
+        let mut then = self.branch(call, "then", results.filter(|_| succeeded))?;
+        let mut otherwise = self.branch(call, "else", results.filter(|_| !succeeded))?;
+        if !comparisons.is_empty() {
+            then.insert(0, Step::Guard(comparisons.clone(), true));
+        }
+        otherwise.insert(0, Step::Guard(comparisons, false));
+        call.steps = if !call.has_result && !otherwise.iter().all(Step::is_read_only) {
+            vec![Step::Either(then, otherwise)]
+        } else if succeeded {
+            then
+        } else {
+            otherwise
+        };
+        Ok(())
+    }
+
+    fn branch(&mut self, call: &mut Call<'a>, name: &str, results: Option<&[i64]>) -> Parsed<Vec<Step>> {
+        let codes = call.argument.list(name)?.unwrap_or_default();
+        if results.is_some_and(|results| results.len() != codes.len()) {
+            return invalid(&format!(
+                "results must have one item for each of the {} steps in {name}",
+                codes.len()
+            ));
+        }
+        let mut steps = Vec::new();
+        for (index, &code) in codes.iter().enumerate() {
+            let mut argument = self.values.fields("a step", code)?;
+            let Some(function) = argument.word("f", &["get", "range", "put", "delete"])? else {
+                return invalid("a step lacks f, its function");
+            };
+            let mut nested =
+                self.begin(call.row, function, argument, results.map(|results| results[index]))?;
+            nested.is_nested = true;
+            self.dispatch(function, &mut nested)?;
+            call.revisions.append(&mut nested.revisions);
+            for step in nested.steps {
+                // A past revision must exist before the transaction makes its own.
+                let at = if matches!(step, Step::Reached(_)) { 0 } else { steps.len() };
+                steps.insert(at, step);
+            }
+        }
+        Ok(steps)
+    }
+
+    fn comparison(&self, code: i64) -> Parsed<Comparison> {
+        let mut fields = self.values.fields("a comparison", code)?;
+        let key = self.keys.number(fields.take("key"))?;
+        let relation = match fields.word("is", &["=", "!=", "<", ">"])? {
+            Some("!=") => Relation::Unequal,
+            Some("<") => Relation::Less,
+            Some(">") => Relation::Greater,
+            _ => Relation::Equal,
+        };
+        // The value is last, so that a nil counts only if there is no other field.
+        for field in [Field::Exists, Field::Version, Field::Created, Field::Writes, Field::Value] {
+            let Some(operand) = self.take_field(&mut fields, field)? else { continue };
+            let is_number =
+                field > Field::Version || (field == Field::Version && self.versions.are_revisions());
+            if matches!(relation, Relation::Less | Relation::Greater) && !is_number {
+                return invalid("only revisions and writes can be compared with < or >");
+            }
+            return fields.finish().map(|()| Comparison { key, field, relation, operand });
+        }
+        invalid("a comparison needs one of exists, value, version, created and writes")
+    }
+}

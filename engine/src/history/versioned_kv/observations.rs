@@ -1,0 +1,342 @@
+//! Indexes of what the results show. They let the store reject a wrong step when it is taken, and not only when
+//! a later read contradicts it.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::ops::Range;
+
+use super::conflict::{Conflict, Kind};
+use super::operation::{
+    Entry, Event, Field, Key, Operation, Origin, Relation, Response, Schema, Step, UNKNOWN, Versions,
+    visit_steps,
+};
+use crate::util::hashing::{FastMap, FastSet};
+
+/// The operations on one value or version of a key.
+#[derive(Clone, Copy)]
+pub struct Usage {
+    /// The index of the last operation to begin that needs it.
+    pub last_reader: u32,
+    pub writer_count: u32,
+}
+
+/// A revision that the store certainly had.
+pub struct Revision {
+    pub number: i64,
+    pub shown_by: Origin,
+    /// Whether `shown_by` made it.
+    pub is_owned: bool,
+    /// Its part of `Observations::changes`.
+    pub changes: Range<usize>,
+}
+
+#[derive(Default)]
+pub struct Observations<'a> {
+    usages: FastMap<(Key, Field, i64), Usage>,
+    /// The fields to which some write gives an unknown code.
+    unknown_writes: FastSet<(Key, Field)>,
+    /// With `Versions::Tags`, the value that each tag of a key stands for.
+    pub tags: FastMap<(Key, i64), (i64, Origin)>,
+    /// This and the lists below are sorted by revision.
+    pub revisions: Vec<Revision>,
+    pub changes: Vec<(Event, Origin)>,
+    /// The numbers that the history compares a revision with. It cannot distinguish those between two of them.
+    mentions: Vec<i64>,
+    past_reads: Vec<(i64, Origin, &'a [Step])>,
+    responses: Vec<(&'a Response, Origin)>,
+    /// An interval tree: the middle of a part of `responses` has the greatest end of a response in that part.
+    response_ends: Vec<i64>,
+}
+
+impl<'a> Observations<'a> {
+    /// Fails if two results contradict each other in any order of the operations.
+    pub fn new(operations: &[&'a Operation], versions: Versions) -> Result<Self, Conflict> {
+        let mut observations = Observations::default();
+        match versions {
+            Versions::Tags => observations.index_tags(operations)?,
+            Versions::Reusable => {}
+            Versions::Revisions | Versions::Consecutive => {
+                check_real_time(operations)?;
+                observations.index_changes(operations);
+                observations.index_revisions(operations)?;
+                observations.index_mentions(operations);
+            }
+        }
+        observations.index_usages(operations, versions);
+        Ok(observations)
+    }
+
+    /// Returns the usage of a code, if an operation needs it and all its writers are known.
+    pub fn usage(&self, key: Key, field: Field, code: i64) -> Option<Usage> {
+        self.usages.get(&(key, field, code)).copied().filter(|_| !self.unknown_writes.contains(&(key, field)))
+    }
+
+    pub fn past_reads(&self, revisions: Range<i64>) -> &[(i64, Origin, &'a [Step])] {
+        let find = |revision| self.past_reads.partition_point(|&(at, ..)| at < revision);
+        if revisions.is_empty() { &[] } else { &self.past_reads[find(revisions.start)..find(revisions.end)] }
+    }
+
+    /// Returns a response that covers a revision, and satisfies a condition.
+    pub fn find_response(&self, revision: i64, condition: &dyn Fn(&Response) -> bool) -> Option<Origin> {
+        self.find_response_in(0..self.responses.len(), revision, condition)
+    }
+
+    fn find_response_in(
+        &self,
+        part: Range<usize>,
+        revision: i64,
+        condition: &dyn Fn(&Response) -> bool,
+    ) -> Option<Origin> {
+        let middle = usize::midpoint(part.start, part.end);
+        if part.is_empty()
+            || self.response_ends[middle] <= revision
+            || self.responses[part.start].0.revisions.start > revision
+        {
+            return None;
+        }
+        let (response, origin) = self.responses[middle];
+        self.find_response_in(part.start..middle, revision, condition)
+            .or_else(|| (response.revisions.contains(&revision) && condition(response)).then_some(origin))
+            .or_else(|| self.find_response_in(middle + 1..part.end, revision, condition))
+    }
+
+    /// Returns the distinguishable revisions in `first..=last`: the mentioned ones, and the least of each gap.
+    pub fn list_candidates(&self, first: i64, last: i64) -> Vec<i64> {
+        let later = &self.mentions[self.mentions.partition_point(|&number| number < first)..];
+        let mut candidates = vec![first];
+        candidates.extend(
+            later.iter().flat_map(|&number| [number, number + 1]).take_while(|&number| number <= last),
+        );
+        candidates.dedup();
+        candidates
+    }
+
+    /// Returns the revisions at which the store may have started, as ascending ranges.
+    pub fn list_starts(
+        &self,
+        operations: &[&Operation],
+        schema: &Schema,
+        versions: Versions,
+    ) -> Vec<Range<i64>> {
+        let bounds = operations.iter().filter_map(|one| Some(one.revision? - i64::from(one.always_writes())));
+        let first_change = self.changes.first().filter(|_| schema.starts_empty);
+        let latest =
+            bounds.chain(first_change.map(|(event, _)| event.revision - 1)).min().map(|bound| bound.max(0));
+        let (anchors, slack) = match versions {
+            Versions::Consecutive => {
+                let unnumbered =
+                    operations.iter().filter(|one| one.revision.is_none() && !one.is_read_only());
+                (
+                    latest.map_or_else(|| self.list_candidates(0, i64::MAX), |bound| vec![bound]),
+                    unnumbered.count() as i64 + 1,
+                )
+            }
+            Versions::Revisions if !schema.starts_empty => {
+                (self.list_candidates(0, latest.unwrap_or(i64::MAX)), 0)
+            }
+            _ => (vec![0], 0),
+        };
+        let mut covered = 0;
+        anchors
+            .into_iter()
+            .map(|anchor| (anchor - slack).max(std::mem::replace(&mut covered, anchor + 1))..anchor + 1)
+            .collect()
+    }
+
+    fn index_usages(&mut self, operations: &[&Operation], versions: Versions) {
+        for (last_reader, operation) in (0..).zip(operations) {
+            let mut add = |key, field, code| {
+                if code != UNKNOWN {
+                    self.usages.insert((key, field, code), Usage { last_reader, writer_count: 0 });
+                }
+            };
+            for step in leading_reads(operation) {
+                match step {
+                    Step::Read(key, entry) => {
+                        add(*key, Field::Version, entry[Field::Version]);
+                        if !versions.are_revisions() || entry[Field::Version] == UNKNOWN {
+                            add(*key, Field::Value, entry[Field::Value]);
+                        }
+                    }
+                    Step::Guard(comparisons, true) => {
+                        for one in comparisons.iter().filter(|one| one.relation == Relation::Equal) {
+                            add(one.key, one.field, one.operand);
+                        }
+                    }
+                    _ => {}
+                }
+            }
+        }
+        let mut add_writer = |key, field, code| {
+            if code == UNKNOWN {
+                self.unknown_writes.insert((key, field));
+            } else if let Some(usage) = self.usages.get_mut(&(key, field, code)) {
+                usage.writer_count += 1;
+            }
+        };
+        for operation in operations {
+            visit_steps(&operation.steps, &mut |step| {
+                if let Step::Put { key, value, tag, .. } = *step {
+                    add_writer(key, Field::Value, value);
+                    if !versions.are_revisions() {
+                        add_writer(key, Field::Version, tag); // a revision never comes back
+                    }
+                }
+            });
+        }
+    }
+
+    fn index_tags(&mut self, operations: &[&Operation]) -> Result<(), Conflict> {
+        for operation in operations {
+            for step in &operation.steps {
+                let (key, value, tag) = match *step {
+                    Step::Read(key, entry) => (key, entry[Field::Value], entry[Field::Version]),
+                    Step::Put { key, value, tag, .. } => (key, value, tag),
+                    _ => continue,
+                };
+                if value != UNKNOWN && tag != UNKNOWN {
+                    let (known, other) = *self.tags.entry((key, tag)).or_insert((value, operation.origin));
+                    if known != value {
+                        return Err(Conflict::new(Kind::ReusedTag, operation.origin)
+                            .on(key)
+                            .against(other, tag));
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn index_changes(&mut self, operations: &[&'a Operation]) {
+        // Most reads repeat the previous read of their key.
+        let mut last_reads: FastMap<Key, Entry> = FastMap::default();
+        for operation in operations {
+            let origin = operation.origin;
+            visit_steps(leading_reads(operation), &mut |step| {
+                let Step::Read(key, entry) = *step else { return };
+                let Some(revision) = entry.get(Field::Version) else { return };
+                if last_reads.insert(key, entry) != Some(entry) {
+                    self.changes.push((Event { revision, key, entry, previous: Entry::ANY }, origin));
+                }
+            });
+            for step in &operation.steps {
+                match step {
+                    Step::Past(at, reads) => self.past_reads.push((*at, origin, reads)),
+                    Step::Watch(response) => {
+                        self.changes.extend(response.events.iter().map(|&event| (event, origin)));
+                        self.responses.push((response, origin));
+                    }
+                    _ => {}
+                }
+            }
+        }
+        self.changes.sort_unstable_by_key(|&(event, origin)| (event.revision, origin));
+        self.changes.dedup_by_key(|(event, _)| *event);
+        self.past_reads.sort_unstable_by_key(|&(at, origin, _)| (at, origin));
+        self.responses.sort_unstable_by_key(|&(response, origin)| (response.revisions.start, origin));
+        self.response_ends = self.responses.iter().map(|(response, _)| response.revisions.end).collect();
+        build_interval_tree(&mut self.response_ends);
+    }
+
+    fn index_revisions(&mut self, operations: &[&Operation]) -> Result<(), Conflict> {
+        let returned =
+            operations.iter().filter_map(|one| Some((one.revision?, !one.always_writes(), one.origin)));
+        let mut shown: Vec<_> = returned
+            .chain(self.changes.iter().map(|&(event, origin)| (event.revision, true, origin)))
+            .collect();
+        shown.sort_unstable();
+        let mut start = 0;
+        for group in shown.chunk_by(|first, second| first.0 == second.0) {
+            let (number, is_observer, shown_by) = group[0];
+            if let Some(&(_, false, second_writer)) = group.get(1) {
+                return Err(Conflict::new(Kind::SharedRevision, second_writer).against(shown_by, number));
+            }
+            let end = start
+                + self.changes[start..].iter().take_while(|(event, _)| event.revision == number).count();
+            self.revisions.push(Revision { number, shown_by, is_owned: !is_observer, changes: start..end });
+            start = end;
+        }
+        Ok(())
+    }
+
+    fn index_mentions(&mut self, operations: &[&Operation]) {
+        let mut mentions: Vec<i64> =
+            self.revisions.iter().map(|revision| revision.number).chain([0]).collect();
+        let numbers =
+            |entry: Entry| [entry.get(Field::Version), entry.get(Field::Created)].into_iter().flatten();
+        for operation in operations {
+            visit_steps(&operation.steps, &mut |step| match step {
+                Step::Read(_, entry) => mentions.extend(numbers(*entry)),
+                Step::Guard(comparisons, _) => {
+                    let on_revisions = comparisons.iter().filter(|one| {
+                        let is_compaction = one.field == Field::Value && one.relation == Relation::Less;
+                        is_compaction || matches!(one.field, Field::Version | Field::Created)
+                    });
+                    mentions.extend(on_revisions.map(|one| one.operand));
+                }
+                Step::Reached(at) | Step::NotReached(at) => mentions.push(*at),
+                Step::Watch(response) => {
+                    mentions.push(response.revisions.start);
+                    mentions.extend(
+                        response
+                            .events
+                            .iter()
+                            .flat_map(|event| numbers(event.entry).chain(numbers(event.previous))),
+                    );
+                }
+                _ => {}
+            });
+        }
+        mentions.sort_unstable();
+        mentions.dedup();
+        self.mentions = mentions;
+    }
+}
+
+/// Returns the steps that certainly observed the state before the operation.
+fn leading_reads(operation: &Operation) -> &[Step] {
+    let count = operation.steps.iter().take_while(|step| step.is_read_only()).count();
+    if operation.returned.is_some() { &operation.steps[..count] } else { &[] }
+}
+
+/// Moves the maximum of each part to its middle, and returns that of the whole.
+fn build_interval_tree(ends: &mut [i64]) -> i64 {
+    let (left, rest) = ends.split_at_mut(ends.len() / 2);
+    let Some((middle, right)) = rest.split_first_mut() else { return i64::MIN };
+    *middle = build_interval_tree(left).max(*middle).max(build_interval_tree(right));
+    *middle
+}
+
+/// Checks that no operation has a smaller revision than one that returned before it began.
+fn check_real_time(operations: &[&Operation]) -> Result<(), Conflict> {
+    let mut open = BinaryHeap::new();
+    let (mut greatest, mut shown_by) = (0, Origin::Initial);
+    for operation in operations {
+        while let Some(&Reverse((returned, revision, origin))) = open.peek() {
+            if returned > operation.invoked {
+                break;
+            }
+            open.pop();
+            if revision > greatest {
+                (greatest, shown_by) = (revision, origin);
+            }
+        }
+        if operation
+            .revision
+            .is_some_and(|revision| revision - i64::from(operation.always_writes()) < greatest)
+        {
+            return Err(Conflict::new(Kind::OldRevision, operation.origin).against(shown_by, greatest));
+        }
+        let shown = operation.steps.iter().filter_map(|step| match step {
+            Step::Reached(revision) => Some(*revision),
+            Step::Read(_, entry) => entry.get(Field::Version),
+            _ => None,
+        });
+        if let (Some(returned), Some(revision)) =
+            (operation.returned, operation.revision.or_else(|| shown.max()))
+        {
+            open.push(Reverse((returned, revision, operation.origin)));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,321 @@
+//! Operations as lists of steps on numbered keys. A recorded result is a step that checks it.
+
+use std::ops::{Index, IndexMut, Range};
+
+/// The number of a cell. The store's keys come first, in their order; then the compacted revision, and the
+/// leases.
+pub type Key = u32;
+pub type Span = Range<Key>;
+
+/// A field that was not recorded, or that nothing has determined yet.
+pub const UNKNOWN: i64 = i64::MAX;
+/// A value that occurs only once in the history. It differs from every value, also from another such one.
+pub const ANONYMOUS: i64 = i64::MAX - 1;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Field {
+    /// 1 or 0.
+    Exists,
+    Value,
+    Version,
+    Created,
+    Writes,
+}
+
+impl Field {
+    pub const ALL: [Field; 5] = [Field::Exists, Field::Value, Field::Version, Field::Created, Field::Writes];
+
+    pub fn name(self) -> &'static str {
+        ["exists", "value", "version", "created", "writes"][self as usize]
+    }
+}
+
+/// What is known of one key, by `Field`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Entry(pub [i64; 5]);
+
+impl Entry {
+    pub const ANY: Entry = Entry([UNKNOWN; 5]);
+    pub const ABSENT: Entry = Entry::ANY.with(Field::Exists, 0);
+    pub const PRESENT: Entry = Entry::ANY.with(Field::Exists, 1);
+
+    pub const fn with(mut self, field: Field, code: i64) -> Entry {
+        self.0[field as usize] = code;
+        self
+    }
+
+    pub fn get(&self, field: Field) -> Option<i64> {
+        Some(self[field]).filter(|&code| code != UNKNOWN)
+    }
+}
+
+impl Index<Field> for Entry {
+    type Output = i64;
+
+    fn index(&self, field: Field) -> &i64 {
+        &self.0[field as usize]
+    }
+}
+
+impl IndexMut<Field> for Entry {
+    fn index_mut(&mut self, field: Field) -> &mut i64 {
+        &mut self.0[field as usize]
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Relation {
+    Equal,
+    Unequal,
+    Less,
+    Greater,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Comparison {
+    pub key: Key,
+    pub field: Field,
+    pub relation: Relation,
+    pub operand: i64,
+}
+
+impl Comparison {
+    pub fn equal(key: Key, field: Field, operand: i64) -> Comparison {
+        Comparison { key, field, relation: Relation::Equal, operand }
+    }
+
+    pub fn accepts(&self, code: i64) -> bool {
+        match self.relation {
+            Relation::Equal => code == self.operand,
+            Relation::Unequal => code != self.operand,
+            Relation::Less => code < self.operand,
+            Relation::Greater => code > self.operand,
+        }
+    }
+
+    pub fn negated(self) -> Comparison {
+        let (relation, operand) = match self.relation {
+            Relation::Equal => (Relation::Unequal, self.operand),
+            Relation::Unequal => (Relation::Equal, self.operand),
+            Relation::Less => (Relation::Greater, self.operand - 1),
+            Relation::Greater => (Relation::Less, self.operand + 1),
+        };
+        Comparison { relation, operand, ..self }
+    }
+}
+
+/// What will remove a key or a lease, unless it is written again.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Lifetime {
+    Forever,
+    /// It was set before the history began.
+    Initial,
+    /// The `ttl` of the call in this row.
+    Timer(u32),
+    Lease(Key),
+}
+
+/// A change of a key at a revision, as a watch or a read shows it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Event {
+    pub revision: i64,
+    pub key: Key,
+    pub entry: Entry,
+    pub previous: Entry,
+}
+
+/// One response of a watch: all changes of `keys` in `revisions`.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Response {
+    pub keys: Vec<Span>,
+    pub revisions: Range<i64>,
+    /// Sorted.
+    pub events: Vec<Event>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub enum Step {
+    /// The key has this entry.
+    Read(Key, Entry),
+    /// None of these keys exists.
+    Absent(Span),
+    /// The number of these keys that exist is in this range.
+    Count(Vec<Span>, Range<i64>),
+    /// Whether all comparisons are true.
+    Guard(Vec<Comparison>, bool),
+    /// The store's revision is at least this.
+    Reached(i64),
+    /// The store's revision is less than this.
+    NotReached(i64),
+    /// Reads of a revision. They are checked when the store has it, and not when the operation runs.
+    Past(i64, Vec<Step>),
+    /// Likewise, it is checked at each of its revisions.
+    Watch(Box<Response>),
+    /// The branches of a transaction whose result is unknown.
+    Either(Vec<Step>, Vec<Step>),
+    Put {
+        key: Key,
+        value: i64,
+        tag: i64,
+        lifetime: Lifetime,
+    },
+    /// Deletes keys, or a lease with its keys.
+    Delete(Span),
+    /// Sets the lifetime of a key that exists, or of a lease, which this creates if necessary.
+    Schedule(Key, Lifetime),
+    /// Deletes a key or a lease if it still has this lifetime.
+    Expire(Key, Lifetime),
+    /// Sets the compacted revision, which is the value of this cell.
+    Compact(Key, i64),
+}
+
+impl Step {
+    pub fn is_read_only(&self) -> bool {
+        match self {
+            Step::Either(first, second) => first.iter().chain(second).all(Step::is_read_only),
+            Step::Put { .. }
+            | Step::Delete(_)
+            | Step::Schedule(..)
+            | Step::Expire(..)
+            | Step::Compact(..) => false,
+            _ => true,
+        }
+    }
+
+    /// Visits the cells that the step names, without those of nested steps.
+    pub fn visit_keys(&self, visit: &mut dyn FnMut(Span)) {
+        match self {
+            Step::Read(key, _)
+            | Step::Put { key, .. }
+            | Step::Schedule(key, _)
+            | Step::Expire(key, _)
+            | Step::Compact(key, _) => visit(only(*key)),
+            Step::Absent(span) | Step::Delete(span) => visit(span.clone()),
+            Step::Count(spans, _) => spans.iter().cloned().for_each(visit),
+            Step::Watch(response) => response.keys.iter().cloned().for_each(visit),
+            Step::Guard(comparisons, _) => comparisons.iter().for_each(|one| visit(only(one.key))),
+            Step::Reached(_) | Step::NotReached(_) | Step::Past(..) | Step::Either(..) => {}
+        }
+    }
+}
+
+/// Visits these steps and all nested ones.
+pub fn visit_steps<'a>(steps: &'a [Step], visit: &mut dyn FnMut(&'a Step)) {
+    for step in steps {
+        visit(step);
+        match step {
+            Step::Past(_, reads) => visit_steps(reads, visit),
+            Step::Either(first, second) => {
+                visit_steps(first, visit);
+                visit_steps(second, visit);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Returns the span of one key.
+pub fn only(key: Key) -> Span {
+    key..key + 1
+}
+
+pub fn contains(spans: &[Span], key: Key) -> bool {
+    spans.iter().any(|span| span.contains(&key))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Moment {
+    /// Nanoseconds; the position again if the history has no times.
+    pub time: i64,
+    pub position: i64,
+}
+
+/// What caused an operation or an entry.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    /// The state before the history.
+    Initial,
+    /// The call in this row.
+    Call(u32),
+    /// The end of the time that the call in this row set.
+    Expiry(u32),
+}
+
+pub struct Operation {
+    pub origin: Origin,
+    pub process: i64,
+    pub invoked: Moment,
+    /// `None` if it is pending: it may take effect at any later time, or never.
+    pub returned: Option<Moment>,
+    /// The store's revision after it, if that was recorded.
+    pub revision: Option<i64>,
+    pub steps: Vec<Step>,
+}
+
+impl Operation {
+    pub fn is_read_only(&self) -> bool {
+        self.steps.iter().all(Step::is_read_only)
+    }
+
+    /// Whether it changes a key in every state in which it is possible.
+    pub fn always_writes(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step, Step::Put { .. }))
+    }
+
+    pub fn visit_keys(&self, visit: &mut dyn FnMut(Span)) {
+        visit_steps(&self.steps, &mut |step| step.visit_keys(visit));
+    }
+}
+
+/// The option `versions`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Versions {
+    Tags,
+    Reusable,
+    Revisions,
+    Consecutive,
+}
+
+impl Versions {
+    pub const ALL: [Versions; 4] =
+        [Versions::Tags, Versions::Reusable, Versions::Revisions, Versions::Consecutive];
+
+    pub fn name(self) -> &'static str {
+        ["tags", "reusable", "revisions", "consecutive"][self as usize]
+    }
+
+    pub fn are_revisions(self) -> bool {
+        matches!(self, Versions::Revisions | Versions::Consecutive)
+    }
+}
+
+/// The cells of a history's store.
+pub struct Schema {
+    /// The code of each cell's name: a key or the id of a lease.
+    pub names: Vec<i64>,
+    pub key_count: Key,
+    /// For each lease, the keys that are ever attached to it.
+    pub leased: Vec<Vec<Key>>,
+    /// If not, the initial entries are unknown.
+    pub starts_empty: bool,
+    /// Whether the history uses `created`. If not, states that differ only in it are merged.
+    pub has_created: bool,
+    /// The same for `writes`.
+    pub has_writes: bool,
+}
+
+impl Schema {
+    /// Returns the cell whose value is the compacted revision.
+    pub fn compaction(&self) -> Key {
+        self.key_count
+    }
+
+    pub fn is_lease(&self, cell: Key) -> bool {
+        cell > self.key_count
+    }
+
+    /// Returns the keys that are ever attached to a cell; none unless it is a lease.
+    pub fn leased_keys(&self, cell: Key) -> &[Key] {
+        if self.is_lease(cell) { &self.leased[(cell - self.key_count - 1) as usize] } else { &[] }
+    }
+}

@@ -1,0 +1,409 @@
+//! A depth-first search for a linearization (Wing and Gong 1993), with a cache of configurations (Lowe 2017).
+//!
+//! A read is linearized as soon as it is possible. Other operations are tried in the order of their revisions,
+//! and then of their returns; pending ones come last. If all writes have revisions, only one can be next, so
+//! the search never backtracks.
+
+mod agenda;
+mod visited;
+
+use std::mem::take;
+
+use self::agenda::Agenda;
+use self::visited::{Used, Visited};
+use super::cells::{Cells, fingerprint};
+use super::conflict::{Conflict, Kind};
+use super::operation::{Key, Moment, Operation, Origin, Step, Versions};
+use super::store::{Choices, Mark, Problem, Store};
+use crate::util::budget::{Budget, StopReason};
+use crate::util::hashing::FastMap;
+
+/// How to treat pending operations, whose subsets make a complete search exponential.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Strategy {
+    /// Tries only this many recent ones, and only on keys with a conflict. It may miss a linearization.
+    Focused(usize),
+    /// Lets each take effect again after every completed operation. It may miss a violation.
+    Relaxed,
+    Complete,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Holds,
+    Violated,
+    /// The strategy cannot decide it.
+    Inconclusive,
+    /// The search made no progress within its patience.
+    GaveUp,
+}
+
+/// Returns the verdict, and the conflicts at the end of the longest valid order, the most relevant first.
+///
+/// `patience` limits the steps that do not lead to a longer order.
+pub fn search(
+    problem: &Problem,
+    cells: &mut Cells,
+    strategy: Strategy,
+    patience: u64,
+    budget: &Budget,
+) -> Result<(Verdict, Vec<Conflict>), StopReason> {
+    let mut search = Search::new(problem, cells, strategy, patience, budget);
+    let verdict = match search.run() {
+        Ok(true) if strategy == Strategy::Relaxed && search.reuses_pending() => Verdict::Inconclusive,
+        Ok(true) => Verdict::Holds,
+        Ok(false) if search.has_skipped => Verdict::GaveUp,
+        Ok(false) => Verdict::Violated,
+        Err(None) => Verdict::GaveUp,
+        Err(Some(reason)) => return Err(reason),
+    };
+    Ok((verdict, search.conflicts))
+}
+
+/// The error is `None` if the patience has run out.
+type Searched<T> = Result<T, Option<StopReason>>;
+
+/// An operation of the current order, with what is needed to replace it by the next candidate.
+struct Frame {
+    operation: usize,
+    before: Mark,
+    used_before: Used,
+    /// Its position among the candidates; `None` if no other needs to be tried.
+    position: Option<usize>,
+    choices: Choices,
+}
+
+struct Search<'a> {
+    problem: &'a Problem<'a>,
+    strategy: Strategy,
+    store: Store<'a>,
+    agenda: Agenda<'a>,
+    /// The index and class of each pending operation.
+    pending: Vec<(usize, u32)>,
+    /// For each class, the last call of `try_pending` that has tried a member.
+    tried_in: Vec<u64>,
+    visited: Visited,
+    order: Vec<Frame>,
+    /// The number and the fingerprint of the completed operations in `order`.
+    done_count: usize,
+    done_fingerprint: u128,
+    used: Used,
+    /// The greatest count and revision at which the search was stuck, and the conflicts there.
+    deepest: Option<(usize, i64)>,
+    conflicts: Vec<Conflict>,
+    has_skipped: bool,
+    longest: usize,
+    steps: u64,
+    step_limit: u64,
+    patience: u64,
+    budget: &'a Budget<'a>,
+}
+
+impl<'a> Search<'a> {
+    fn new(
+        problem: &'a Problem<'a>,
+        cells: &'a mut Cells,
+        strategy: Strategy,
+        patience: u64,
+        budget: &'a Budget<'a>,
+    ) -> Self {
+        let mut classes: FastMap<&[Step], u32> = FastMap::default();
+        let mut pending = Vec::new();
+        for (index, operation) in problem.operations.iter().enumerate() {
+            if operation.returned.is_none() {
+                let new_class = classes.len() as u32;
+                pending.push((index, *classes.entry(&operation.steps).or_insert(new_class)));
+            }
+        }
+        Search {
+            problem,
+            strategy,
+            store: Store::new(problem, cells),
+            agenda: Agenda::new(problem.operations),
+            pending,
+            tried_in: vec![0; classes.len()],
+            visited: Visited::default(),
+            order: Vec::new(),
+            done_count: 0,
+            done_fingerprint: 0,
+            used: 0,
+            deepest: None,
+            conflicts: Vec::new(),
+            has_skipped: false,
+            longest: 0,
+            steps: 0,
+            step_limit: patience,
+            patience,
+            budget,
+        }
+    }
+
+    fn operation(&self, index: usize) -> &'a Operation {
+        self.problem.operations[index]
+    }
+
+    fn tick(&mut self, steps: u64) -> Searched<()> {
+        self.steps += steps;
+        self.budget.tick(4 * steps)?;
+        if self.steps > self.step_limit { Err(None) } else { Ok(()) }
+    }
+
+    /// Returns whether there is a linearization.
+    fn run(&mut self) -> Searched<bool> {
+        let Problem { schema, versions, operations, ref observations } = *self.problem;
+        for revision in observations.list_starts(operations, schema, versions).into_iter().flatten().rev() {
+            self.tick(1)?;
+            match self.store.start(revision) {
+                Ok(()) if self.run_from_start()? => return Ok(true),
+                Err(conflict) if self.conflicts.is_empty() => self.conflicts.push(conflict),
+                _ => {}
+            }
+        }
+        Ok(false)
+    }
+
+    fn run_from_start(&mut self) -> Searched<bool> {
+        let mut open = Vec::new();
+        // After backtracking, the position of the next candidate.
+        let mut resume_at = None;
+        while let Some(deadline) = self.agenda.list_open(&self.store.is_done, &mut open) {
+            let work = take(&mut self.visited.work);
+            self.tick(1 + work)?;
+            let has_advanced = match resume_at.take() {
+                Some(position) => self.try_candidates(&mut open, deadline, position)?,
+                None if self.take_reads(&open) => true,
+                None if self.visited.dominates(self.fingerprint(), self.used) => false,
+                None => self.try_candidates(&mut open, deadline, 0)?,
+            };
+            if !has_advanced {
+                resume_at = self.backtrack();
+                if resume_at.is_none() {
+                    return Ok(false);
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    fn fingerprint(&self) -> u128 {
+        self.store.fingerprint() ^ self.done_fingerprint
+    }
+
+    /// Linearizes the operations that change nothing now, and could change nothing later. Returns whether any.
+    fn take_reads(&mut self, open: &[usize]) -> bool {
+        let (before, length) = (self.store.mark(), self.order.len());
+        for &index in open {
+            let operation = self.operation(index);
+            let is_read = match (operation.revision, &operation.steps[..]) {
+                (Some(revision), _) if revision != self.store.revision() => false,
+                (_, &[Step::Expire(key, lifetime)]) => self.store.lifetime(key) != lifetime,
+                _ => operation.is_read_only(),
+            };
+            if is_read {
+                if self.store.apply(index).is_ok() && !self.store.has_changed(before) {
+                    self.push(index, before, None);
+                } else {
+                    self.store.undo(before);
+                    self.store.choices = Choices::default();
+                }
+            }
+        }
+        self.order.len() > length
+    }
+
+    /// Linearizes the first possible candidate from `first` on. The open ones come before the pending ones.
+    fn try_candidates(&mut self, open: &mut [usize], deadline: Moment, first: usize) -> Searched<bool> {
+        let can_wait = |operation: &Operation| {
+            matches!(operation.origin, Origin::Expiry(_)) && operation.returned != Some(deadline)
+        };
+        open.sort_unstable_by_key(|&index| {
+            let operation = self.operation(index);
+            (can_wait(operation), operation.revision.unwrap_or(i64::MAX), operation.returned, index)
+        });
+        let call_count = open.partition_point(|&index| !can_wait(self.operation(index)));
+        for (position, &index) in open[..call_count].iter().enumerate().skip(first) {
+            if self.try_operation(index, position)? {
+                return Ok(true);
+            }
+        }
+        if first <= call_count {
+            self.visited.insert(self.fingerprint(), self.used);
+        }
+        let is_deepest = Some((self.done_count, self.store.revision())) > self.deepest;
+        let has_others = call_count < open.len() || !self.pending.is_empty();
+        let mut conflicts = Vec::new();
+        if is_deepest || (has_others && matches!(self.strategy, Strategy::Focused(_))) {
+            conflicts = self.list_conflicts(&open[..call_count], deadline);
+        }
+        if is_deepest {
+            self.deepest = Some((self.done_count, self.store.revision()));
+            self.conflicts = conflicts.clone();
+            let of_expiries = self.list_conflicts(&open[call_count..], deadline);
+            let key = conflicts.first().and_then(|conflict| conflict.key);
+            self.conflicts.extend(of_expiries.into_iter().filter(|conflict| conflict.key == key));
+        }
+        let focus = self.find_focus(&conflicts);
+        for (position, &index) in open.iter().enumerate().skip(first.max(call_count)) {
+            if self.is_in_focus(index, focus.as_deref()) && self.try_operation(index, position)? {
+                return Ok(true);
+            }
+        }
+        self.try_pending(deadline, open.len(), first.saturating_sub(open.len()), focus.as_deref())
+    }
+
+    /// Tries the pending operations, the newest first, except for the first `skipped`.
+    fn try_pending(
+        &mut self,
+        deadline: Moment,
+        first_position: usize,
+        skipped: usize,
+        focus: Option<&[Key]>,
+    ) -> Searched<bool> {
+        let count = self.pending.partition_point(|&(index, _)| self.operation(index).invoked < deadline);
+        let width = if let Strategy::Focused(width) = self.strategy { width.min(count) } else { count };
+        self.has_skipped |= width < count;
+        self.tick(1 + width as u64 / 8)?;
+        let stamp = self.steps;
+        for age in 0..width {
+            let (index, class) = self.pending[count - 1 - age];
+            if self.tried_in[class as usize] == stamp || !self.is_available(index) {
+                continue;
+            }
+            self.tried_in[class as usize] = stamp;
+            if age >= skipped
+                && !self.overwrites_last_pending(index)
+                && self.is_in_focus(index, focus)
+                && self.try_operation(index, first_position + age)?
+            {
+                self.used = self.visited.extend(self.used, class);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the pending operations at the end of the order, the last one first.
+    fn trailing_pending(&self) -> impl Iterator<Item = usize> {
+        self.order
+            .iter()
+            .rev()
+            .map(|frame| frame.operation)
+            .take_while(|&index| self.operation(index).returned.is_none())
+    }
+
+    fn is_available(&self, index: usize) -> bool {
+        let is_used = match self.strategy {
+            Strategy::Relaxed => self.trailing_pending().any(|used| used == index),
+            _ => self.store.is_done[index],
+        };
+        !is_used && self.agenda.is_ready(index, &self.store.is_done)
+    }
+
+    fn reuses_pending(&self) -> bool {
+        let mut is_seen = vec![false; self.problem.operations.len()];
+        self.order.iter().any(|frame| std::mem::replace(&mut is_seen[frame.operation], true))
+    }
+
+    /// Whether an operation would leave no trace of the pending one before it, which could then be left out.
+    fn overwrites_last_pending(&self, index: usize) -> bool {
+        let (&[Step::Put { key, .. }], Some(last)) =
+            (&self.operation(index).steps[..], self.trailing_pending().next())
+        else {
+            return false;
+        };
+        let mut is_overwritten = self.problem.versions == Versions::Tags && !self.problem.schema.has_writes;
+        self.operation(last).visit_keys(&mut |span| is_overwritten &= span == (key..key + 1));
+        is_overwritten
+    }
+
+    /// Returns the cells whose change may resolve these conflicts or the deepest ones; `None` for all.
+    fn find_focus(&self, conflicts: &[Conflict]) -> Option<Vec<Key>> {
+        let all = conflicts.iter().chain(&self.conflicts);
+        let needs_any_write =
+            self.store.is_at_gap() || all.clone().any(|conflict| conflict.kind == Kind::WrongCount);
+        let is_focused = matches!(self.strategy, Strategy::Focused(_)) && !needs_any_write;
+        is_focused.then(|| all.filter_map(|conflict| conflict.key).collect())
+    }
+
+    fn is_in_focus(&mut self, index: usize, focus: Option<&[Key]>) -> bool {
+        let Some(focus) = focus else { return true };
+        let mut is_relevant = false;
+        self.operation(index).visit_keys(&mut |span| {
+            let leased = self.problem.schema.leased_keys(span.start);
+            is_relevant |= focus.iter().any(|key| span.contains(key) || leased.binary_search(key).is_ok());
+        });
+        if !is_relevant {
+            self.has_skipped = true;
+            self.store.choices = Choices::default();
+        }
+        is_relevant
+    }
+
+    /// Returns why each operation cannot be next. The one that is due comes first, unless it waits for another.
+    fn list_conflicts(&mut self, open: &[usize], deadline: Moment) -> Vec<Conflict> {
+        let (before, choices) = (self.store.mark(), take(&mut self.store.choices));
+        let mut conflicts = Vec::new();
+        for &index in open {
+            if let Err(conflict) = self.store.apply(index) {
+                let is_due = self.operation(index).returned == Some(deadline) && !conflict.is_out_of_turn();
+                conflicts.insert(if is_due { 0 } else { conflicts.len() }, conflict);
+            }
+            self.store.undo(before);
+            self.store.choices = Choices::default();
+        }
+        self.store.choices = choices;
+        conflicts
+    }
+
+    /// Linearizes an operation with the first of the remaining choices that makes it possible.
+    fn try_operation(&mut self, index: usize, position: usize) -> Searched<bool> {
+        let (before, is_required) = (self.store.mark(), self.operation(index).returned.is_some());
+        loop {
+            self.tick(1)?;
+            if self.store.apply(index).is_ok() && (is_required || self.store.has_changed(before)) {
+                self.push(index, before, Some(position));
+                return Ok(true);
+            }
+            self.store.undo(before);
+            if !self.store.choices.advance() {
+                return Ok(false);
+            }
+        }
+    }
+
+    fn push(&mut self, index: usize, before: Mark, position: Option<usize>) {
+        let choices = take(&mut self.store.choices);
+        self.order.push(Frame { operation: index, before, used_before: self.used, position, choices });
+        self.store.is_done[index] = true;
+        if self.operation(index).returned.is_none() {
+            return;
+        }
+        self.agenda.remove(index);
+        self.done_fingerprint ^= fingerprint(&[index as i64]);
+        self.done_count += 1;
+        if self.done_count > self.longest {
+            (self.longest, self.step_limit) = (self.done_count, self.steps.saturating_add(self.patience));
+        }
+        if self.strategy == Strategy::Relaxed {
+            self.used = 0;
+        }
+    }
+
+    /// Undoes operations up to the last one that has alternatives, and returns the position of the next of those.
+    fn backtrack(&mut self) -> Option<usize> {
+        loop {
+            let Frame { operation, before, used_before, position, choices } = self.order.pop()?;
+            self.store.undo(before);
+            (self.store.is_done[operation], self.used) = (false, used_before);
+            if self.operation(operation).returned.is_some() {
+                self.agenda.restore(operation);
+                self.done_fingerprint ^= fingerprint(&[operation as i64]);
+                self.done_count -= 1;
+            }
+            if let Some(position) = position {
+                self.store.choices = choices;
+                return Some(if self.store.choices.advance() { position } else { position + 1 });
+            }
+        }
+    }
+}

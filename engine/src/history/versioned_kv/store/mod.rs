@@ -1,0 +1,292 @@
+//! Executes one operation at a time, and reports a conflict if its result is impossible.
+
+mod revisions;
+mod unknowns;
+
+use self::revisions::Clock;
+pub use self::unknowns::Choices;
+use super::cells::{self, Cell, Cells, fingerprint};
+use super::conflict::{Conflict, Kind};
+use super::observations::Observations;
+use super::operation::{
+    ANONYMOUS, Comparison, Entry, Field, Key, Lifetime, Operation, Origin, Relation, Schema, Span, Step,
+    UNKNOWN, Versions,
+};
+
+type Outcome<T = ()> = Result<T, Conflict>;
+
+/// Operations that are checked together: a component, or a projection of one.
+pub struct Problem<'a> {
+    pub schema: &'a Schema,
+    pub versions: Versions,
+    /// In the order of their invocations.
+    pub operations: &'a [&'a Operation],
+    pub observations: Observations<'a>,
+}
+
+/// A state to return to.
+#[derive(Clone, Copy)]
+pub struct Mark(cells::Mark, Clock);
+
+pub struct Store<'a> {
+    problem: &'a Problem<'a>,
+    cells: &'a mut Cells,
+    clock: Clock,
+    first_revision: i64,
+    /// For each operation, whether it has been linearized.
+    pub is_done: Vec<bool>,
+    pub choices: Choices,
+    /// The index of the running operation.
+    running: usize,
+    /// Its revision, once it has changed a key.
+    new_revision: Option<i64>,
+    changed: Vec<Key>,
+}
+
+impl<'a> Store<'a> {
+    pub fn new(problem: &'a Problem<'a>, cells: &'a mut Cells) -> Self {
+        Store {
+            problem,
+            cells,
+            clock: Clock::START,
+            first_revision: 0,
+            is_done: vec![false; problem.operations.len()],
+            choices: Choices::default(),
+            running: 0,
+            new_revision: None,
+            changed: Vec::new(),
+        }
+    }
+
+    pub fn mark(&self) -> Mark {
+        Mark(self.cells.mark(), self.clock)
+    }
+
+    pub fn undo(&mut self, Mark(cells, clock): Mark) {
+        self.cells.undo(cells);
+        self.clock = clock;
+    }
+
+    pub fn has_changed(&self, Mark(cells, clock): Mark) -> bool {
+        self.cells.mark().fingerprint != cells.fingerprint || self.clock.revision != clock.revision
+    }
+
+    pub fn fingerprint(&self) -> u128 {
+        // The first revision matters only as the limit on the versions of initial entries.
+        let limit = if self.problem.schema.starts_empty { 0 } else { self.first_revision };
+        self.cells.mark().fingerprint ^ fingerprint(&[self.clock.revision, limit])
+    }
+
+    pub fn lifetime(&self, key: Key) -> Lifetime {
+        self.cells.get(key).lifetime
+    }
+
+    /// Runs an operation with the current `choices`. After a conflict, the caller must `undo` it.
+    pub fn apply(&mut self, index: usize) -> Outcome {
+        (self.running, self.new_revision) = (index, None);
+        self.changed.clear();
+        let operation = self.operation();
+        if let Some(revision) = operation.revision {
+            self.check_turn(revision)?;
+            if operation.is_read_only() {
+                self.reach(revision)?;
+            }
+        }
+        self.run(&operation.steps)?;
+        match (self.new_revision, operation.revision) {
+            (Some(revision), _) => self.finish_revision(revision),
+            (None, Some(revision)) => self.check_turn(revision).and_then(|()| self.reach(revision)),
+            (None, None) => Ok(()),
+        }
+    }
+
+    fn operation(&self) -> &'a Operation {
+        self.problem.operations[self.running]
+    }
+
+    fn conflict(&self, kind: Kind) -> Conflict {
+        Conflict::new(kind, self.operation().origin)
+    }
+
+    /// Returns a conflict with what a cell holds.
+    fn conflict_on(&self, kind: Kind, key: Key, field: Field) -> Conflict {
+        let cell = self.cells.get(key);
+        let field = if cell.entry == Entry::ABSENT { Field::Exists } else { field };
+        let other = match cell.lifetime {
+            Lifetime::Timer(row) if field == Field::Exists => Origin::Call(row),
+            _ => cell.writer,
+        };
+        Conflict { field, ..self.conflict(kind).on(key).against(other, cell.entry[field]) }
+    }
+
+    fn run(&mut self, steps: &[Step]) -> Outcome {
+        for step in steps {
+            match *step {
+                Step::Read(key, ref entry) => self.read(key, entry)?,
+                Step::Absent(ref span) => {
+                    self.for_each_occupied(span, |store, key| store.read(key, &Entry::ABSENT))?
+                }
+                Step::Count(ref spans, ref allowed) => {
+                    let count = self.count(spans);
+                    if count >= allowed.end || (count < allowed.start && self.problem.schema.starts_empty) {
+                        return Err(self.conflict(Kind::WrongCount).against(Origin::Initial, count));
+                    }
+                }
+                Step::Guard(ref comparisons, true) => {
+                    comparisons.iter().try_for_each(|&one| self.require(one, Kind::WrongSuccess))?;
+                }
+                Step::Guard(ref comparisons, false) => self.refuse(comparisons)?,
+                Step::Reached(revision) => self.reach(revision)?,
+                Step::NotReached(revision) if revision <= self.clock.revision => {
+                    return Err(self.old_revision());
+                }
+                Step::NotReached(_) | Step::Past(..) | Step::Watch(_) => {}
+                Step::Either(ref first, ref second) => {
+                    let branch = if self.choices.choose(2) == 0 { first } else { second };
+                    self.run(branch)?;
+                }
+                Step::Put { key, value, tag, lifetime } => self.put(key, value, tag, lifetime)?,
+                Step::Delete(ref span) => self.for_each_occupied(span, Self::delete)?,
+                Step::Schedule(key, lifetime) => {
+                    let cell = *self.cells.get(key);
+                    self.cells.set(key, Cell { entry: cell.entry.with(Field::Exists, 1), lifetime, ..cell });
+                }
+                Step::Expire(key, lifetime) if self.lifetime(key) == lifetime => self.delete(key)?,
+                Step::Expire(..) => {}
+                Step::Compact(key, revision) => {
+                    self.replace(key, Entry::PRESENT.with(Field::Value, revision))
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn for_each_occupied(&mut self, span: &Span, action: fn(&mut Self, Key) -> Outcome) -> Outcome {
+        let mut rest = span.clone();
+        while let Some(key) = self.cells.next_occupied(&mut rest) {
+            action(self, key)?;
+        }
+        Ok(())
+    }
+
+    /// Counts the keys that certainly exist.
+    fn count(&self, spans: &[Span]) -> i64 {
+        let mut count = 0;
+        for mut rest in spans.iter().cloned() {
+            while let Some(key) = self.cells.next_occupied(&mut rest) {
+                count += i64::from(self.cells.get(key).entry[Field::Exists] == 1);
+            }
+        }
+        count
+    }
+
+    fn read(&mut self, key: Key, entry: &Entry) -> Outcome {
+        for field in Field::ALL {
+            if entry[field] != UNKNOWN && entry[field] != self.cells.get(key).entry[field] {
+                self.require(Comparison::equal(key, field, entry[field]), Kind::WrongEntry)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Requires one of the comparisons to be false.
+    fn refuse(&mut self, comparisons: &[Comparison]) -> Outcome {
+        if comparisons.is_empty() {
+            return Err(self.conflict(Kind::Inconsistent));
+        }
+        if comparisons.iter().any(|&one| !self.is_possible(one)) {
+            return Ok(());
+        }
+        let chosen = comparisons[self.choices.choose(comparisons.len())];
+        self.require(chosen.negated(), Kind::WrongRefusal)
+    }
+
+    fn put(&mut self, key: Key, value: i64, tag: i64, lifetime: Lifetime) -> Outcome {
+        let Problem { schema, versions, .. } = *self.problem;
+        let version = self.begin_change(key)?.unwrap_or(tag);
+        let existed = (schema.has_created || schema.has_writes) && self.decide_existence(key)?;
+        let old = *self.cells.get(key);
+        let mut entry = Entry::PRESENT.with(Field::Value, value).with(Field::Version, version);
+        let mut constraints = Vec::new();
+        if existed {
+            entry[Field::Created] = old.entry[Field::Created];
+            entry[Field::Writes] = old.entry[Field::Writes].saturating_add(1);
+            constraints = self.constraints_after_write(key);
+        } else {
+            entry[Field::Created] = if schema.has_created { version } else { UNKNOWN };
+            entry[Field::Writes] = if schema.has_writes { 1 } else { UNKNOWN };
+        }
+        let old_value = old.entry[Field::Value];
+        let differs = old_value != UNKNOWN && value != UNKNOWN && (old_value != value || value == ANONYMOUS);
+        if let Some(old_tag) =
+            old.entry.get(Field::Version).filter(|_| differs && versions == Versions::Reusable)
+        {
+            if tag == old_tag {
+                return Err(self.conflict_on(Kind::ReusedTag, key, Field::Version));
+            }
+            if tag == UNKNOWN {
+                constraints.push(Comparison {
+                    key,
+                    field: Field::Version,
+                    relation: Relation::Unequal,
+                    operand: old_tag,
+                });
+            }
+        }
+        let constraints = self.cells.number_constraints(constraints);
+        self.cells.set(key, Cell { entry, lifetime, constraints, writer: self.operation().origin });
+        if value == UNKNOWN { self.match_tag(key) } else { Ok(()) }
+    }
+
+    /// Deletes a key or a lease that exists or may exist.
+    fn delete(&mut self, key: Key) -> Outcome {
+        let Problem { schema, versions, .. } = *self.problem;
+        if schema.is_lease(key) {
+            for &leased in schema.leased_keys(key) {
+                if self.lifetime(leased) == Lifetime::Lease(key) {
+                    self.delete(leased)?;
+                }
+            }
+        } else if !versions.are_revisions() || self.decide_existence(key)? {
+            self.begin_change(key)?;
+        }
+        self.replace(key, Entry::ABSENT);
+        Ok(())
+    }
+
+    fn replace(&mut self, key: Key, entry: Entry) {
+        self.cells.set(key, Cell::new(entry, Lifetime::Forever, self.operation().origin));
+    }
+
+    /// Prepares to replace a key's entry, and returns the revision of that change if there are revisions.
+    fn begin_change(&mut self, key: Key) -> Outcome<Option<i64>> {
+        if self.problem.versions.are_revisions() && self.new_revision.is_none() {
+            self.new_revision = Some(self.begin_revision()?);
+        }
+        self.changed.push(key);
+        self.check_not_needed(key).map(|()| self.new_revision)
+    }
+
+    /// Fails if a later operation needs a key's value or version, and no other write can restore it.
+    fn check_not_needed(&self, key: Key) -> Outcome {
+        let Cell { entry, writer, .. } = *self.cells.get(key);
+        for field in [Field::Value, Field::Version] {
+            let Some(usage) =
+                entry.get(field).and_then(|code| self.problem.observations.usage(key, field, code))
+            else {
+                continue;
+            };
+            let reader = usage.last_reader as usize;
+            let is_last_copy = usage.writer_count <= u32::from(writer != Origin::Initial);
+            if is_last_copy && reader != self.running && !self.is_done[reader] {
+                let stale = Conflict::new(Kind::Stale, self.problem.operations[reader].origin);
+                return Err(Conflict {
+                    field,
+                    writer,
+                    ..stale.on(key).against(self.operation().origin, entry[field])
+                });
+            }
+        }
+        Ok(())
+    }
+}

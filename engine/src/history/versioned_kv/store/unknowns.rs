@@ -1,0 +1,168 @@
+//! Fields that were not recorded, such as the tag of a write that timed out, or an initial value.
+//!
+//! Such a field stays unknown until a result shows it. Until then, its cell collects the comparisons that it
+//! must satisfy.
+
+use super::{Outcome, Store};
+use crate::history::reading::pool::NIL;
+use crate::history::versioned_kv::cells::Cell;
+use crate::history::versioned_kv::conflict::Kind;
+use crate::history::versioned_kv::operation::{
+    ANONYMOUS, Comparison, Entry, Field, Key, Lifetime, Relation, UNKNOWN, Versions,
+};
+
+/// Enumerates the ways in which an operation can run, by running it again with other choices.
+#[derive(Default)]
+pub struct Choices {
+    /// Each choice, with the number of its alternatives.
+    made: Vec<(usize, usize)>,
+    replayed: usize,
+}
+
+impl Choices {
+    pub(super) fn choose(&mut self, count: usize) -> usize {
+        if count == 1 {
+            return 0;
+        }
+        if self.replayed == self.made.len() {
+            self.made.push((0, count));
+        }
+        self.replayed += 1;
+        self.made[self.replayed - 1].0
+    }
+
+    /// Moves to the next combination. After the last one, returns false and is ready for another operation.
+    pub fn advance(&mut self) -> bool {
+        self.replayed = 0;
+        while let Some((choice, count)) = self.made.pop() {
+            if choice + 1 < count {
+                self.made.push((choice + 1, count));
+                return true;
+            }
+        }
+        false
+    }
+}
+
+impl Store<'_> {
+    /// Whether a comparison is true for some codes of the unknown fields.
+    pub(super) fn is_possible(&self, comparison: Comparison) -> bool {
+        let exists = self.cells.get(comparison.key).entry[Field::Exists];
+        (exists != 1 && self.is_true_if_absent(comparison))
+            || (exists != 0 && self.is_possible_if_present(comparison))
+    }
+
+    fn is_true_if_absent(&self, comparison: Comparison) -> bool {
+        let is_tag = comparison.field == Field::Version && !self.problem.versions.are_revisions();
+        comparison.accepts(if is_tag || comparison.field == Field::Value { NIL } else { 0 })
+    }
+
+    fn is_possible_if_present(&self, comparison: Comparison) -> bool {
+        let Comparison { key, field, .. } = comparison;
+        let entry = self.cells.get(key).entry.with(Field::Exists, 1);
+        if let Some(code) = entry.get(field) {
+            return comparison.accepts(code);
+        }
+        if field == Field::Version && comparison.relation == Relation::Equal {
+            let tagged = self.problem.observations.tags.get(&(key, comparison.operand));
+            if tagged.zip(entry.get(Field::Value)).is_some_and(|(&(tagged, _), value)| tagged != value) {
+                return false;
+            }
+        }
+        let (mut least, mut greatest) = match field {
+            Field::Writes => (1, i64::MAX),
+            Field::Version | Field::Created if self.problem.versions.are_revisions() => {
+                (1, self.first_revision)
+            }
+            _ if key == self.problem.schema.compaction() => (-1, self.first_revision),
+            _ => (NIL + 1, i64::MAX),
+        };
+        let all = self.cells.constraints(key).iter().filter(|one| one.field == field).chain([&comparison]);
+        for &Comparison { relation, operand, .. } in all.clone() {
+            match relation {
+                Relation::Equal => (least, greatest) = (least.max(operand), greatest.min(operand)),
+                Relation::Less => greatest = greatest.min(operand - 1),
+                Relation::Greater => least = least.max(operand + 1),
+                Relation::Unequal => {}
+            }
+        }
+        (least..=greatest).any(|code| all.clone().all(|one| one.accepts(code)))
+    }
+
+    /// Restricts the unknown fields so that a comparison is true, or fails with a conflict of this kind.
+    pub(super) fn require(&mut self, comparison: Comparison, kind: Kind) -> Outcome {
+        let Comparison { key, field, relation, operand } = comparison;
+        if !self.is_possible(comparison) {
+            return Err(self.conflict_on(kind, key, field));
+        }
+        if !self.is_possible(comparison.negated()) {
+            return Ok(());
+        }
+        let mut cell = *self.cells.get(key);
+        if !self.is_possible_if_present(comparison) {
+            self.cells.set(key, Cell::new(Entry::ABSENT, Lifetime::Forever, cell.writer));
+            return Ok(());
+        }
+        if !self.is_true_if_absent(comparison) {
+            cell.entry[Field::Exists] = 1;
+        }
+        let mut constraints = self.cells.constraints(key).to_vec();
+        let is_fixed = field != Field::Exists && relation == Relation::Equal;
+        if is_fixed {
+            cell.entry[field] = operand;
+            constraints.retain(|one| one.field != field);
+        } else if field != Field::Exists {
+            constraints.push(comparison);
+        }
+        cell.constraints = self.cells.number_constraints(constraints);
+        self.cells.set(key, cell);
+        if is_fixed && field <= Field::Version { self.match_tag(key) } else { Ok(()) }
+    }
+
+    /// Returns whether a key exists, which is a choice if it is unknown.
+    pub(super) fn decide_existence(&mut self, key: Key) -> Outcome<bool> {
+        if self.cells.get(key).entry[Field::Exists] == UNKNOWN {
+            let exists = self.choices.choose(2) as i64;
+            self.require(Comparison::equal(key, Field::Exists, exists), Kind::WrongEntry)?;
+        }
+        Ok(self.cells.get(key).entry[Field::Exists] == 1)
+    }
+
+    /// Returns the constraints that remain when a key that exists is written.
+    pub(super) fn constraints_after_write(&self, key: Key) -> Vec<Comparison> {
+        let mut kept: Vec<_> =
+            self.cells.constraints(key).iter().filter(|one| one.field > Field::Version).copied().collect();
+        let is_unknown =
+            self.problem.schema.has_writes && self.cells.get(key).entry[Field::Writes] == UNKNOWN;
+        if is_unknown
+            && !kept.iter().any(|one| one.field == Field::Writes && one.relation == Relation::Greater)
+        {
+            kept.push(Comparison { key, field: Field::Writes, relation: Relation::Greater, operand: 0 });
+        }
+        kept.iter_mut().filter(|one| one.field == Field::Writes).for_each(|one| one.operand += 1);
+        kept
+    }
+
+    /// Enforces that a tag stands for one value, after a key's tag or value has become known.
+    pub(super) fn match_tag(&mut self, key: Key) -> Outcome {
+        let Cell { entry: Entry([_, value, tag, ..]), writer, .. } = *self.cells.get(key);
+        if self.problem.versions != Versions::Tags || tag == UNKNOWN {
+            return Ok(());
+        }
+        let tagged = self.problem.observations.tags.get(&(key, tag)).or(self.cells.tagged_value(key, tag));
+        match (tagged.copied(), value) {
+            (None | Some((ANONYMOUS, _)), UNKNOWN) => {}
+            (None, _) => self.cells.add_tag(key, tag, value, writer),
+            (Some((tagged, _)), UNKNOWN) => {
+                self.require(Comparison::equal(key, Field::Value, tagged), Kind::WrongEntry)?
+            }
+            (Some((tagged, _)), _) if tagged == value && value != ANONYMOUS => {}
+            (Some((_, other)), _) => {
+                let mut conflict = self.conflict(Kind::ReusedTag).on(key).against(other, tag);
+                conflict.writer = writer;
+                return Err(conflict);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,209 @@
+//! Bindings for the checker of `versioned-kv`.
+
+use std::cell::OnceCell;
+
+use pyo3::buffer::{Element, PyBuffer};
+use pyo3::exceptions::{PyMemoryError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{PyBool, PyBytes, PyString};
+
+use crate::history::reading::{FAIL, INFO};
+use crate::history::versioned_kv::check::{Decision, check};
+use crate::history::versioned_kv::compile::values::{Scalar, Values};
+use crate::history::versioned_kv::compile::{Compiled, Failure, Options, Row, compile};
+use crate::history::versioned_kv::conflict::Conflict;
+use crate::history::versioned_kv::coverage::{count_events, tests_anything};
+use crate::history::versioned_kv::operation::{ANONYMOUS, Moment, Origin, Schema, Versions};
+use crate::python::interrupts::{Signals, run_with_budget};
+use crate::util::budget::{Budget, StopReason};
+
+pyo3::create_exception!(dscheck._engine, InvalidCall, PyValueError);
+
+const NANOSECONDS: f64 = 1e9;
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add("InvalidCall", module.py().get_type::<InvalidCall>())?;
+    module.add_class::<StoreConflict>()?;
+    module.add_class::<StoreHistory>()
+}
+
+/// A compiled history. See `_engine.pyi`.
+#[pyclass(frozen, module = "dscheck._engine")]
+struct StoreHistory(Compiled);
+
+#[pymethods]
+impl StoreHistory {
+    #[new]
+    #[pyo3(signature = (history, *, versions, starts_empty, has_times, early, late, memory))]
+    fn new(
+        history: &Bound<'_, PyAny>,
+        versions: Option<&str>,
+        starts_empty: bool,
+        has_times: bool,
+        early: f64,
+        late: f64,
+        memory: Option<u64>,
+    ) -> PyResult<Self> {
+        let options = Options {
+            versions: Versions::ALL.into_iter().find(|one| Some(one.name()) == versions),
+            starts_empty,
+            has_times,
+            early: (early * NANOSECONDS).round() as i64,
+            late: (late * NANOSECONDS).round() as i64,
+        };
+        let table = history.getattr("values")?;
+        // Decoding runs Python code, in which Ctrl-C or a limit can raise an exception.
+        let raised = OnceCell::new();
+        let decode = |code: i64| {
+            table.call_method1("value", (code,)).map(|atom| to_scalar(&atom)).unwrap_or_else(|error| {
+                let _ = raised.set(error);
+                Scalar::Other
+            })
+        };
+        let values = Values::new(
+            column(&table, "kinds")?,
+            column(&table, "offsets")?,
+            column(&table, "items")?,
+            &decode,
+        );
+        let functions: Vec<String> = history.getattr("functions")?.extract()?;
+        let signals = Signals::default();
+        let is_interrupted = || raised.get().is_some() || signals.poll();
+        let budget = Budget::new(None, memory, &is_interrupted);
+        let compiled = compile(&values, &list_rows(history, &functions, has_times)?, &options, &budget);
+        match (compiled, raised.get()) {
+            (_, Some(error)) => Err(error.clone_ref(history.py())),
+            (Ok(compiled), _) => Ok(StoreHistory(compiled)),
+            (Err(Failure::Invalid(row, error)), _) => {
+                Err(InvalidCall::new_err((row, error.message, error.code)))
+            }
+            (Err(Failure::Stopped(StopReason::Memory)), _) => Err(PyMemoryError::new_err(())),
+            (Err(Failure::Stopped(_)), _) => Err(signals.error()),
+        }
+    }
+
+    #[getter]
+    fn versions(&self) -> Option<&'static str> {
+        self.0.has_versions.then_some(self.0.versions.name())
+    }
+
+    #[getter]
+    fn key_count(&self) -> u32 {
+        self.0.schema.key_count
+    }
+
+    #[getter]
+    fn longest_ttl(&self) -> Option<f64> {
+        self.0.longest_ttl.map(|ttl| ttl as f64 / NANOSECONDS)
+    }
+
+    fn count_events(&self) -> usize {
+        count_events(&self.0)
+    }
+
+    fn tests_anything(&self) -> bool {
+        tests_anything(&self.0)
+    }
+
+    fn check(
+        &self,
+        py: Python<'_>,
+        seconds: Option<f64>,
+        memory: Option<u64>,
+    ) -> PyResult<(&'static str, Vec<StoreConflict>)> {
+        let signals = Signals::default();
+        match run_with_budget(py, &signals, (seconds, memory), |budget| check(&self.0, budget)) {
+            Ok(Decision::Holds) => Ok(("holds", Vec::new())),
+            Ok(Decision::Violated(conflicts)) => Ok((
+                "violated",
+                conflicts.iter().map(|one| StoreConflict::new(one, &self.0.schema)).collect(),
+            )),
+            Ok(Decision::DependsOnInitialLeases) => Ok(("leases", Vec::new())),
+            Err(StopReason::Interrupted) => Err(signals.error()),
+            Err(reason) => Ok((reason.name(), Vec::new())),
+        }
+    }
+}
+
+#[pyclass(frozen, get_all, module = "dscheck._engine")]
+struct StoreConflict {
+    kind: String,
+    subject: Option<(u32, bool)>,
+    other: Option<(u32, bool)>,
+    writer: Option<(u32, bool)>,
+    cell: Option<(&'static str, i64)>,
+    field: &'static str,
+    code: Option<i64>,
+    is_out_of_turn: bool,
+}
+
+impl StoreConflict {
+    fn new(conflict: &Conflict, schema: &Schema) -> StoreConflict {
+        let locate = |origin| match origin {
+            Origin::Initial => None,
+            Origin::Call(row) => Some((row, false)),
+            Origin::Expiry(row) => Some((row, true)),
+        };
+        let kind_of = |key| match key {
+            _ if key == schema.compaction() => "compaction",
+            _ if schema.is_lease(key) => "lease",
+            _ => "key",
+        };
+        StoreConflict {
+            kind: format!("{:?}", conflict.kind),
+            subject: locate(conflict.subject),
+            other: locate(conflict.other),
+            writer: locate(conflict.writer),
+            cell: conflict.key.map(|key| (kind_of(key), schema.names[key as usize])),
+            field: conflict.field.name(),
+            code: Some(conflict.code).filter(|&code| code < ANONYMOUS),
+            is_out_of_turn: conflict.is_out_of_turn(),
+        }
+    }
+}
+
+fn column<T: Element>(owner: &Bound<'_, PyAny>, name: &str) -> PyResult<Vec<T>> {
+    let array = owner.getattr(name)?;
+    // The buffer of an empty array need not be aligned.
+    if array.is_empty()? { Ok(Vec::new()) } else { PyBuffer::get(&array)?.to_vec(owner.py()) }
+}
+
+fn list_rows<'a>(
+    history: &Bound<'_, PyAny>,
+    functions: &'a [String],
+    has_times: bool,
+) -> PyResult<Vec<Row<'a>>> {
+    let codes = |name| column::<i64>(history, name);
+    let (function, outcome) = (column::<u16>(history, "function")?, column::<u8>(history, "outcome")?);
+    let (process, key, argument, result) =
+        (codes("process")?, codes("key")?, codes("argument")?, codes("result")?);
+    let (invoked, returned) = (codes("invoked")?, codes("returned")?);
+    let invoke_time = codes(if has_times { "invoke_time" } else { "invoked" })?;
+    let return_time = codes(if has_times { "return_time" } else { "returned" })?;
+    let row = |at: usize| Row {
+        number: at as u32,
+        process: process[at],
+        function: &functions[usize::from(function[at])],
+        key: key[at],
+        argument: argument[at],
+        result: (outcome[at] != INFO).then_some(result[at]),
+        invoked: Moment { time: invoke_time[at], position: invoked[at] },
+        returned: (outcome[at] != INFO).then_some(Moment { time: return_time[at], position: returned[at] }),
+    };
+    Ok((0..outcome.len()).filter(|&at| outcome[at] != FAIL).map(row).collect())
+}
+
+fn to_scalar(atom: &Bound<'_, PyAny>) -> Scalar {
+    if let Ok(text) = atom.cast::<PyString>() {
+        Scalar::Text(text.to_string_lossy().as_bytes().into())
+    } else if let Ok(bytes) = atom.cast::<PyBytes>() {
+        Scalar::Text(bytes.as_bytes().into())
+    } else if let Ok(truth) = atom.cast::<PyBool>() {
+        Scalar::Boolean(truth.is_true())
+    } else if let Ok(integer) = atom.extract() {
+        Scalar::Integer(integer)
+    } else {
+        atom.extract()
+            .map_or(Scalar::Other, |number: f64| Scalar::Billionths((number * NANOSECONDS).round() as i64))
+    }
+}

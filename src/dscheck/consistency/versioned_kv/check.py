@@ -1,0 +1,143 @@
+"""Check that a history of a `versioned-kv` is linearizable, and account for what that covers."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from math import isinf
+from typing import Final
+
+from dscheck._engine import InvalidCall, StoreHistory
+from dscheck.common.account import Account, Doubt, Guess
+from dscheck.common.formatting import plural
+from dscheck.common.limits import STOP_REASONS, Budget
+from dscheck.common.option_names import format_option
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.level_result import LevelResult, append_doubts, choose_verdict
+from dscheck.consistency.linearizability.positions import agrees_with_timestamps
+from dscheck.consistency.linearizability.realtime import require_real_time
+from dscheck.consistency.versioned_kv.witness import build_anomaly
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.history import FAIL, OK, History
+from dscheck.specifications.specification import format_literal
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+
+_ALGORITHM: Final = "depth-first search (Wing and Gong 1993, Lowe 2017), guided by versions and values"
+_REASONS: Final = {
+    **STOP_REASONS,
+    "leases": "each key is linearizable, but all together only if keys from before the log shared a lease",
+}
+_UNTESTED: Final = Doubt(
+    "nothing was tested: no result depends on a write that is known to have taken effect",
+    "record reads or conditional writes, with their results",
+)
+_BEFORE_THE_LOG: Final = (
+    "reads and events of revisions before the log, and counts of unlisted keys, are right"
+)
+
+
+def check(
+    history: History, store: VersionedKeyValue, budget: Budget, *, is_initial_unknown: bool
+) -> LevelResult:
+    """Check linearizability, which includes expiry and watches. Raises HistoryError for a malformed call."""
+    require_real_time(history)
+    compiled = _compile(history, store, budget, is_initial_unknown=is_initial_unknown)
+    outcome, conflicts = compiled.check(budget.seconds_left, budget.memory)
+    anomalies = []
+    if outcome == "violated":
+        anomalies.append(
+            build_anomaly(
+                history,
+                conflicts,
+                expiry_rule=_describe_expiry(store) if compiled.longest_ttl else "",
+                is_initial_unknown=is_initial_unknown,
+            )
+        )
+    doubts = [] if outcome in ("holds", "violated") else [_REASONS[outcome]]
+    verdict = choose_verdict(anomalies, doubts)
+    account = _build_account(history, store, compiled, is_initial_unknown=is_initial_unknown)
+    is_vacuous = verdict is Verdict.HOLDS and not compiled.tests_anything()
+    covered = (
+        f"{plural(compiled.key_count, 'key')}, {plural(int((history.outcome != FAIL).sum()), 'operation')}"
+    )
+    if events := compiled.count_events():
+        covered += f", {plural(events, 'watch event')}"
+    return LevelResult(
+        level="linearizable",
+        verdict=verdict,
+        covered=append_doubts(covered, doubts),
+        algorithm=_ALGORITHM,
+        anomalies=tuple(anomalies),
+        warnings=() if anomalies else _warn_of_untested_parts(history, store, compiled, events),
+        vacuous=is_vacuous,
+        measures={"keys": compiled.key_count, "watch events": events},
+        seconds=budget.elapsed(),
+        account=history.account + replace(account, untested=(_UNTESTED,) if is_vacuous else ()),
+    )
+
+
+def _compile(
+    history: History, store: VersionedKeyValue, budget: Budget, *, is_initial_unknown: bool
+) -> StoreHistory:
+    has_nanoseconds = history.metadata.suspected_time_unit in (None, "ns")
+    try:
+        compiled = StoreHistory(
+            history,
+            versions=store.versions,
+            starts_empty=not is_initial_unknown,
+            has_times=agrees_with_timestamps(history),
+            early=store.tolerance,
+            late=store.late,
+            memory=budget.memory,
+        )
+    except InvalidCall as error:
+        row, problem, code = error.args
+        if code is not None:
+            problem += f" {shorten_input(format_literal(history.values.value(code)))}"
+        raise history.error_at(
+            row,
+            f"{history.functions[history.function[row]]}: {problem}",
+            fix="see the functions and their fields in docs/reference/versioned-kv.md",
+        ) from None
+    if compiled.longest_ttl and not has_nanoseconds:
+        problem = (
+            f"the times look like {history.metadata.suspected_time_unit} since 1970, so no ttl can be checked"
+        )
+        raise history.error_at(0, problem, fix="record them in nanoseconds")
+    return compiled
+
+
+def _build_account(
+    history: History, store: VersionedKeyValue, compiled: StoreHistory, *, is_initial_unknown: bool
+) -> Account:
+    guesses, assumptions = [], []
+    if compiled.versions not in (None, store.versions):
+        guesses.append(Guess("versions", str(compiled.versions), "--model"))
+    if compiled.longest_ttl:
+        assumptions.append(_describe_expiry(store))
+    has_revisions = compiled.versions in ("revisions", "consecutive")
+    if is_initial_unknown and (has_revisions or history.calls("range", "txn").any()):
+        assumptions.append(_BEFORE_THE_LOG)
+    return Account(guesses=tuple(guesses), assumptions=tuple(assumptions))
+
+
+def _describe_expiry(store: VersionedKeyValue) -> str:
+    early, late = ("any time" if isinf(limit) else f"{limit:g} s" for limit in (store.tolerance, store.late))
+    return f"an expiry may be {early} early or {late} late"
+
+
+def _warn_of_untested_parts(
+    history: History, store: VersionedKeyValue, compiled: StoreHistory, events: int
+) -> tuple[str, ...]:
+    warnings = []
+    if compiled.longest_ttl and compiled.longest_ttl <= store.tolerance and not isinf(store.tolerance):
+        option = format_option("model", f"versioned-kv:tolerance={compiled.longest_ttl / 10:g}")
+        warnings.append(
+            f"no ttl exceeds the tolerance, so no key could be found to expire early; try {option}"
+        )
+    if not events and history.calls("watch").any():
+        warnings.append("no watch delivered an event")
+    for function in history.functions:
+        outcomes = history.outcome[history.calls(function)]
+        if len(outcomes) > 1 and not (outcomes == OK).any():
+            warnings.append(f"every {function} failed or timed out")
+    return tuple(warnings)

@@ -1,0 +1,176 @@
+"""Put the engine's conflicts into words: why no operation can follow the longest valid order."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from dscheck._engine import StoreConflict
+from dscheck.common.formatting import plural, shorten
+from dscheck.common.option_names import format_option
+from dscheck.consistency.level_result import Anomaly, Witness
+from dscheck.consistency.operation_formatting import format_location, format_process, format_value
+from dscheck.histories.history import OK, History
+
+_MAX_CONFLICTS: Final = 3
+_MAX_VALUE_CHARS: Final = 40
+
+
+class _Explanation(NamedTuple):
+    anomaly: str
+    sentence: str
+
+
+def build_anomaly(
+    history: History, conflicts: Sequence[StoreConflict], *, expiry_rule: str, is_initial_unknown: bool
+) -> Anomaly:
+    """Explain the first conflict, and those on its key that rule out the other orders."""
+    first = conflicts[0]
+    related = [
+        one for one in conflicts[1:] if first.cell and one.cell == first.cell and not one.is_out_of_turn
+    ]
+    shown = [first, *related][:_MAX_CONFLICTS]
+    main, *others = dict.fromkeys(_Wording(history, conflict).explain() for conflict in shown)
+    details = [f"in another order, {other.sentence}" for other in others]
+    origins = [origin for one in shown for origin in (one.subject, one.other, one.writer) if origin]
+    if expiry_rule and (first.field == "exists" or any(is_expiry for _, is_expiry in origins)):
+        details.append(
+            f"{expiry_rule}; {format_option('model', 'versioned-kv:tolerance=SECONDS')} changes that"
+        )
+    if first.other is None and first.kind in _FROM_INITIAL_STATE and not is_initial_unknown:
+        details.append(
+            f"if the log begins in mid-run, use {format_option('initial', 'unknown')} for unknown initial values"
+        )
+    return Anomaly(
+        name="not linearizable",
+        everyday=main.anomaly,
+        key=history.values.value(first.cell[1]) if first.cell and first.cell[0] == "key" else None,
+        witness=Witness(
+            operations=tuple(sorted({row for row, _ in origins})),
+            sentence=main.sentence,
+            details=tuple(details),
+        ),
+    )
+
+
+_FROM_INITIAL_STATE: Final = ("WrongEntry", "WrongSuccess", "WrongRefusal", "MissingRevision")
+_TEMPLATES: Final = {
+    "WrongEntry": ("wrong read", "{subject} {finding}, but {state}"),
+    "WrongSuccess": ("condition ignored", "{subject} succeeded, but its condition is false: {state}"),
+    "WrongRefusal": ("wrong refusal", "{subject} was refused, but its condition is true: {state}"),
+    "WrongCount": ("wrong count", "{subject} counts another number of keys than the {count} in its range"),
+    "Stale": (
+        "stale read",
+        "{subject} finds {cell} with the {field} {code} from {writer}, after {other} has replaced it",
+    ),
+    "Expired": ("late expiry", "{subject} finds {cell} with the {field} {code}, after {other}"),
+    "ReusedTag": (
+        "reused version",
+        "{subject} and {other} have different values of {cell} under the same version {code}",
+    ),
+    "ReplacedTag": (
+        "stale version",
+        "{subject} finds the version {code} of {cell}, which belongs to {other}, after {writer} has replaced it",
+    ),
+    "OldRevision": (
+        "revision goes back",
+        "{subject} has too small a revision, since it follows {other} at revision {code}",
+    ),
+    "SharedRevision": ("revision used twice", "{other} and {subject} both made revision {code}"),
+    "MissingRevision": (
+        "revision without a write",
+        "{subject} shows that revision {code} exists, but no write{of_cell} can have made it after {other}",
+    ),
+    "WrongChange": (
+        "wrong revision",
+        "{subject} shows a change of {cell} at revision {code}, but that revision is from {other}, which did not change it",
+    ),
+    "MissingEvent": (
+        "lost event",
+        "{subject} passes revision {code} without an event for {cell}, which {other} changed then",
+    ),
+    "OldEvent": (
+        "event repeated or out of order",
+        "{subject} delivers an event for {cell} at revision {code}, which {other} has already passed",
+    ),
+    "EarlyEvent": (
+        "event before the start",
+        "{subject} delivers an event for {cell} at revision {code}, before the revision that it requested",
+    ),
+    "OldProgress": (
+        "progress goes back",
+        "{subject} reports progress up to revision {code}, which {other} has already passed",
+    ),
+    "UnselectedKey": ("key out of range", "{subject} returns {cell}, which it did not request"),
+    "RepeatedKey": ("duplicate", "{subject} returns {cell} twice"),
+    "Inconsistent": (
+        "impossible result",
+        "the result of {subject} is impossible in any state: its parts contradict each other or its argument",
+    ),
+    "ReadsCompacted": (
+        "compaction ignored",
+        "{subject} succeeded, but {other} has compacted the store at revision {code}",
+    ),
+    "NotCompacted": (
+        "wrong refusal",
+        "{subject} was refused as compacted, but its revision is still kept after {other}",
+    ),
+}
+"""The informal name and the sentence for each kind of conflict, and for some special cases of them."""
+
+
+class _Wording:
+    def __init__(self, history: History, conflict: StoreConflict) -> None:
+        self._history, self._conflict = history, conflict
+
+    def explain(self) -> _Explanation:
+        conflict = self._conflict
+        cell = f"{conflict.cell[0]} {self._format(conflict.cell[1])}" if conflict.cell else ""
+        code = "unknown" if conflict.code is None else self._format(conflict.code)
+        other = "it" if conflict.other == conflict.subject else self._cite(conflict.other)
+        field = {"created": "creation revision", "writes": "write count"}.get(conflict.field, conflict.field)
+        if conflict.field == "exists":
+            finding = f"does not find {cell}" if conflict.code else f"finds {cell}"
+            state = f"{cell} exists" if conflict.code else f"{cell} is absent"
+        else:
+            finding = f"shows another {field}"
+            state = f"{cell} has the {field} {code}"
+            if conflict.code is None:
+                state = f"the {field} of {cell} does not allow that"
+        anomaly, template = _TEMPLATES[self._choose_template()]
+        sentence = template.format(
+            subject=self._cite(conflict.subject),
+            other=other,
+            writer=self._cite(conflict.writer),
+            cell=cell,
+            of_cell=f" of {cell}" if cell else "",
+            field=field,
+            code=code,
+            count=plural(conflict.code or 0, "key"),
+            finding=finding,
+            state=f"{state} since {self._cite(conflict.other)}",
+        )
+        return _Explanation(anomaly, sentence)
+
+    def _choose_template(self) -> str:
+        conflict = self._conflict
+        if conflict.cell and conflict.cell[0] == "compaction":
+            return "ReadsCompacted" if conflict.kind == "WrongSuccess" else "NotCompacted"
+        if conflict.kind == "Stale" and conflict.other and conflict.other[1]:
+            return "Expired"
+        if conflict.kind == "ReusedTag" and conflict.writer:
+            return "ReplacedTag"
+        return conflict.kind
+
+    def _format(self, code: int) -> str:
+        return shorten(format_value(self._history.values.value(code)), _MAX_VALUE_CHARS)
+
+    def _cite(self, origin: tuple[int, bool] | None) -> str:
+        """Name a call briefly; the report lists the witness's calls in full."""
+        if origin is None:
+            return "the beginning"
+        history, (row, is_expiry) = self._history, origin
+        process = format_process(history.values.value(int(history.process[row])))
+        unanswered = "" if history.outcome[row] == OK else "unanswered "
+        call = f"{process}'s {unanswered}{history.functions[history.function[row]]} ({format_location(history, row)})"
+        return f"the expiry set by {call}" if is_expiry else call
