@@ -980,12 +980,12 @@ def near_linear(
 
 # -- versioned-kv
 
-class InvalidCall(ValueError):
+class InvalidCallError(ValueError):
     """Its arguments are a row, a message, and the code of a value that continues the message, or None."""
 
 @final
 class StoreHistory:
-    """A history of a versioned-kv, compiled to steps. Raises InvalidCall for a malformed call."""
+    """A history of a versioned-kv, compiled to steps. Raises InvalidCallError for a malformed call."""
 
     def __new__(
         cls,

@@ -206,6 +206,11 @@ class HistoryChecks:
 
     def check_family(self, family: Family, names: Sequence[str]) -> list[LevelResult]:
         """Check levels of one family. A limit or Ctrl-C may raise an exception."""
+        if family is Family.SESSIONS and self._state.decisions.is_versioned:
+            raise DscheckError(
+                f"{self.history.name} has operations on a versioned-kv, to which {names[0]} does not apply: "
+                "request linearizable or sequentially-consistent"
+            )
         used = self._mark_used(family)
         if (left_out := mark_left_out(self.history, used)) is not None:
             self.left_out = left_out if self.left_out is None else self.left_out | left_out

@@ -17,12 +17,12 @@ use crate::history::versioned_kv::operation::{ANONYMOUS, Moment, Origin, Schema,
 use crate::python::interrupts::{Signals, run_with_budget};
 use crate::util::budget::{Budget, StopReason};
 
-pyo3::create_exception!(dscheck._engine, InvalidCall, PyValueError);
+pyo3::create_exception!(dscheck._engine, InvalidCallError, PyValueError);
 
 const NANOSECONDS: f64 = 1e9;
 
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add("InvalidCall", module.py().get_type::<InvalidCall>())?;
+    module.add("InvalidCallError", module.py().get_type::<InvalidCallError>())?;
     module.add_class::<StoreConflict>()?;
     module.add_class::<StoreHistory>()
 }
@@ -75,7 +75,7 @@ impl StoreHistory {
             (_, Some(error)) => Err(error.clone_ref(history.py())),
             (Ok(compiled), _) => Ok(StoreHistory(compiled)),
             (Err(Failure::Invalid(row, error)), _) => {
-                Err(InvalidCall::new_err((row, error.message, error.code)))
+                Err(InvalidCallError::new_err((row, error.message, error.code)))
             }
             (Err(Failure::Stopped(StopReason::Memory)), _) => Err(PyMemoryError::new_err(())),
             (Err(Failure::Stopped(_)), _) => Err(signals.error()),

@@ -83,7 +83,7 @@ class Decisions:
 
     @property
     def is_versioned(self) -> bool:
-        """Whether the data type is the built-in versioned-kv, whose calls only its own checker can look into."""
+        """Whether it is the built-in versioned-kv, whose calls only its own checker can look into."""
         return self.datatype == "versioned-kv" and not is_own(self.specification)
 
     @property

@@ -6,7 +6,7 @@ from dataclasses import replace
 from math import isinf
 from typing import Final
 
-from dscheck._engine import InvalidCall, StoreHistory
+from dscheck._engine import InvalidCallError, StoreHistory
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.formatting import plural
 from dscheck.common.limits import STOP_REASONS, Budget
@@ -17,6 +17,7 @@ from dscheck.consistency.linearizability.positions import agrees_with_timestamps
 from dscheck.consistency.linearizability.realtime import require_real_time
 from dscheck.consistency.versioned_kv.witness import build_anomaly
 from dscheck.histories.errors import shorten_input
+from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.specifications.specification import format_literal
 from dscheck.specifications.versioned_kv import VersionedKeyValue
@@ -78,7 +79,6 @@ def check(
 def _compile(
     history: History, store: VersionedKeyValue, budget: Budget, *, is_initial_unknown: bool
 ) -> StoreHistory:
-    has_nanoseconds = history.metadata.suspected_time_unit in (None, "ns")
     try:
         compiled = StoreHistory(
             history,
@@ -89,7 +89,7 @@ def _compile(
             late=store.late,
             memory=budget.memory,
         )
-    except InvalidCall as error:
+    except InvalidCallError as error:
         row, problem, code = error.args
         if code is not None:
             problem += f" {shorten_input(format_literal(history.values.value(code)))}"
@@ -98,12 +98,18 @@ def _compile(
             f"{history.functions[history.function[row]]}: {problem}",
             fix="see the functions and their fields in docs/reference/versioned-kv.md",
         ) from None
-    if compiled.longest_ttl and not has_nanoseconds:
-        problem = (
-            f"the times look like {history.metadata.suspected_time_unit} since 1970, so no ttl can be checked"
-        )
-        raise history.error_at(0, problem, fix="record them in nanoseconds")
+    if compiled.longest_ttl:
+        _check_time_unit(history, compiled.longest_ttl)
     return compiled
+
+
+def _check_time_unit(history: History, ttl: float) -> None:
+    """Raise HistoryError if the times seem not to be nanoseconds, and the run is far shorter than a ttl."""
+    unit, starts = history.metadata.suspected_time_unit, history.invoke_time
+    assert starts is not None
+    if unit and unit != "ns" and (starts.max() - starts.min()) / 1e9 < ttl / 100:
+        problem = f"the times look like {UNIT_NAMES[unit]} since 1970, so no ttl can be checked"
+        raise history.error_at(0, problem, fix="record them in nanoseconds")
 
 
 def _build_account(

@@ -38,9 +38,7 @@ def build_anomaly(
             f"{expiry_rule}; {format_option('model', 'versioned-kv:tolerance=SECONDS')} changes that"
         )
     if first.other is None and first.kind in _FROM_INITIAL_STATE and not is_initial_unknown:
-        details.append(
-            f"if the log begins in mid-run, use {format_option('initial', 'unknown')} for unknown initial values"
-        )
+        details.append(f"if the log begins in mid-run, use {format_option('initial', 'unknown')}")
     return Anomaly(
         name="not linearizable",
         everyday=main.anomaly,
@@ -70,7 +68,7 @@ _TEMPLATES: Final = {
     ),
     "ReplacedTag": (
         "stale version",
-        "{subject} finds the version {code} of {cell}, which belongs to {other}, after {writer} has replaced it",
+        "{subject} finds the version {code} of {cell} from {other}, after {writer} has replaced it",
     ),
     "OldRevision": (
         "revision goes back",
@@ -83,7 +81,7 @@ _TEMPLATES: Final = {
     ),
     "WrongChange": (
         "wrong revision",
-        "{subject} shows a change of {cell} at revision {code}, but that revision is from {other}, which did not change it",
+        "{subject} shows a change of {cell} at revision {code}, but {other} made that revision without it",
     ),
     "MissingEvent": (
         "lost event",
@@ -172,5 +170,6 @@ class _Wording:
         history, (row, is_expiry) = self._history, origin
         process = format_process(history.values.value(int(history.process[row])))
         unanswered = "" if history.outcome[row] == OK else "unanswered "
-        call = f"{process}'s {unanswered}{history.functions[history.function[row]]} ({format_location(history, row)})"
+        function = history.functions[history.function[row]]
+        call = f"{process}'s {unanswered}{function} ({format_location(history, row)})"
         return f"the expiry set by {call}" if is_expiry else call
