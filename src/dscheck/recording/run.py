@@ -193,7 +193,8 @@ class Run:
         evidence.commands = set(self._fault_names) - set(self._built_in_faults)
         recovery = Recovery(database, evidence, self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS)
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
-        recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(self.workload.header))
+        header = self.workload._build_header(database, has_faults=bool(self.faults))
+        recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(header))
         nemesis = Nemesis(self.faults, database, recorder, evidence, recovery, Random(self.seed), report)
         try:
             with recorder:

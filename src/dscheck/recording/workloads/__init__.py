@@ -28,6 +28,7 @@ WORKLOADS: Final = {
     "phantom": "transactions.Phantom",
     "lock": "locks.Lock",
     "lease": "locks.Lease",
+    "revisions": "revisions.Revisions",
     "unique-ids": "objects.UniqueIds",
     "rate-limiter": "applications.RateLimiter",
     "payments": "applications.Payments",

@@ -15,7 +15,7 @@ from dscheck._compat import aliases
 from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.systems.invalid import raise_if_invalid
-from dscheck.recording.systems.system import NoEffect, Session
+from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.specifications.meanings import list_names
 
 _FILL_BATCH_ROWS: Final = 4_000
@@ -202,6 +202,10 @@ class Workload(ABC, metaclass=aliases.Overridable):
         """
         self.keys, self.skew, self.longest = keys, skew, longest
         self._weights = [(rank + 1) ** -skew for rank in range(keys)]
+
+    def _build_header(self, system: System, *, has_faults: bool) -> Mapping[str, Any]:
+        """Return `header`, with any hints that depend on the run."""
+        return self.header
 
     def prepare(self, session: Session) -> None:
         """Create the tables and their initial rows. Called once, before the clients start."""

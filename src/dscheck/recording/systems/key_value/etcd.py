@@ -13,6 +13,7 @@ from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.key_value.etcd_gateway import (
     GatewayConnection,
     GatewayError,
+    GatewayStream,
     decode,
     encode,
     select_prefix,
@@ -34,7 +35,7 @@ class Etcd(System):
 
     name = "etcd"
     levels: ClassVar = dict.fromkeys(("linearizable", "serializable"), "")
-    offers = ("registers", "set", "leases")
+    offers = ("registers", "set", "leases", "revisions")
     sizes = range(1, 10)
     election_seconds = 3.0
     advertises = True
@@ -81,7 +82,7 @@ class Etcd(System):
         super().stop()
 
     def session(self, client: int = 0) -> EtcdSession:
-        return EtcdSession(self, client % len(self.ports))
+        return EtcdSession(self, client % len(self.ports), client)
 
     def connect(self, node: int) -> GatewayConnection:
         """Connect to a node. Raises NoEffect on failure, because no request has been sent yet."""
@@ -122,11 +123,14 @@ class EtcdSession(Session):
 
     errors = (OSError, HTTPException, ValueError)
 
-    def __init__(self, system: Etcd, node: int) -> None:
+    def __init__(self, system: Etcd, node: int, client: int = 0) -> None:
         self._system, self._node, self._key_space = system, node, system.key_space
         self._connection: GatewayConnection | None = None
         self.key_prefix = self._key_space.prefix if self._key_space else ""
-        self._first_lease = self._key_space.first_lease if self._key_space else 0
+        self.first_lease = self._key_space.first_lease if self._key_space else 0
+        self.client_number = client
+        self.is_serializable = system.level == "serializable"
+        self.watch_stream: GatewayStream | None = None
 
     @property
     def is_open(self) -> bool:
@@ -150,10 +154,23 @@ class EtcdSession(Session):
                 mark_invalid(error, path, *filter(None, [body]))
             raise
 
+    def open_watch(self, request: dict[str, Any]) -> GatewayStream:
+        """Open `watch_stream`, on a connection of its own. It ends when the session is closed."""
+        connection = self._system.connect(self._node)
+        try:
+            token = self._key_space.fetch_token(connection) if self._key_space else ""
+            self.watch_stream = connection.open_stream("/v3/watch", {"create_request": request}, token)
+        except BaseException:
+            connection.close()
+            raise
+        return self.watch_stream
+
     def close(self) -> None:
+        if self.watch_stream is not None:
+            self.watch_stream.close()
         if self._connection is not None:
             self._connection.close()
-        self._connection = None
+        self._connection = self.watch_stream = None
 
     def read(self, key: int) -> int | None:
         pairs = self._read_range({"key": encode(f"{self.key_prefix}{key}")})
@@ -173,12 +190,12 @@ class EtcdSession(Session):
 
     def lend(self, key: int, name: int, seconds: float) -> bool:
         """Create a key that expires with an etcd lease."""
-        lease = str(self._first_lease + name)
+        lease = str(self.first_lease + name)
         self.request("lease/grant", {"ID": lease, "TTL": ceil(seconds)})
         return self._put_if(_IS_ABSENT, {**self._encode_pair(f"lock {key}", name), "lease": lease})
 
     def give_back(self, key: int, name: int) -> None:
-        self.request("lease/revoke", {"ID": str(self._first_lease + name)})
+        self.request("lease/revoke", {"ID": str(self.first_lease + name)})
 
     def add(self, element: int) -> None:
         self.run("kv/put", self._encode_pair(f"{_ELEMENT_PREFIX}{element}", ""))
@@ -190,7 +207,7 @@ class EtcdSession(Session):
 
     def _read_range(self, keys: dict[str, str]) -> list[dict[str, str]]:
         """Return the matching key-value pairs, using the run's read mode."""
-        reply = self.run("kv/range", {**keys, "serializable": self._system.level == "serializable"})
+        reply = self.run("kv/range", {**keys, "serializable": self.is_serializable})
         pairs: list[dict[str, str]] = reply.get("kvs", [])
         return pairs
 

@@ -5,7 +5,10 @@ from __future__ import annotations
 import json
 import socket
 from base64 import b64decode, b64encode
-from http.client import HTTPConnection
+from contextlib import closing, suppress
+from http.client import HTTPConnection, HTTPException, HTTPResponse
+from queue import Empty, SimpleQueue
+from threading import Thread
 from typing import Any
 
 
@@ -23,19 +26,69 @@ class GatewayConnection:
 
     def request(self, path: str, body: object = None, token: str = "") -> dict[str, Any]:
         """POST `body`, or GET if it is None. Raises OSError, HTTPException or ValueError."""
-        method, text = ("GET", None) if body is None else ("POST", json.dumps(body))
-        self._http.request(method, path, text, {"Authorization": token} if token else {})
-        response = self._http.getresponse()
-        content = response.read()
-        if response.status != 200:
-            message = " ".join(content.decode(errors="replace").split())
-            raise GatewayError(f"etcd returned {response.status} {message}")
-        if not isinstance(reply := json.loads(content), dict):
+        if not isinstance(reply := json.loads(self._send(path, body, token).read()), dict):
             raise ValueError("the reply is not a JSON object")
         return reply
 
+    def open_stream(self, path: str, body: object, token: str = "") -> GatewayStream:
+        """Send a request that has many replies. The stream takes over the connection."""
+        return GatewayStream(self._http.sock, self._send(path, body, token))
+
+    def _send(self, path: str, body: object, token: str) -> HTTPResponse:
+        method, text = ("GET", None) if body is None else ("POST", json.dumps(body))
+        self._http.request(method, path, text, {"Authorization": token} if token else {})
+        response = self._http.getresponse()
+        if response.status != 200:
+            message = " ".join(response.read().decode(errors="replace").split())
+            raise GatewayError(f"etcd returned {response.status} {message}")
+        return response
+
     def close(self) -> None:
         self._http.close()
+
+
+class GatewayStream:
+    """The replies to one request. A thread reads them, because `http.client` cannot poll."""
+
+    def __init__(self, connection: socket.socket, response: HTTPResponse) -> None:
+        self._socket, self._timeout = connection, connection.gettimeout()
+        self._lines = SimpleQueue[bytes]()
+        connection.settimeout(None)
+        self._reader = Thread(target=self._read, args=[response], daemon=True)
+        self._reader.start()
+
+    def _read(self, response: HTTPResponse) -> None:
+        with closing(response), suppress(OSError, HTTPException, ValueError):
+            for line in response:
+                self._lines.put(line)
+        self._lines.put(b"")
+
+    def count_replies(self) -> int:
+        """Return how often `receive` can be called without waiting."""
+        return self._lines.qsize()
+
+    def receive(self) -> dict[str, Any]:
+        """Return the next reply. Raises OSError or ValueError."""
+        try:
+            line = self._lines.get(timeout=self._timeout)
+        except Empty:
+            raise TimeoutError("timed out") from None
+        if not line:
+            raise ConnectionError("the stream has ended")
+        return unwrap(json.loads(line))
+
+    def close(self) -> None:
+        with suppress(OSError):  # already disconnected
+            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)  # below TLS, which the reader is using
+        self._reader.join()
+        self._socket.close()
+
+
+def unwrap(message: dict[str, Any]) -> dict[str, Any]:
+    """Return the reply in a message of a stream. Raises GatewayError if it is an error."""
+    if "result" not in message:
+        raise GatewayError(f"etcd returned {json.dumps(message)}")
+    return dict(message["result"])
 
 
 def encode(value: object) -> str:

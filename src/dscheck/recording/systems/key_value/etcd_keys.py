@@ -51,8 +51,7 @@ class EtcdKeys(KeySpace):
 
     def request(self, connection: GatewayConnection, path: str, body: object) -> dict[str, Any]:
         """Send a request once, after logging in if there is no valid token."""
-        if (token := self._token) is None:
-            token = self._token = self._log_in(connection)
+        token = self.fetch_token(connection)
         try:
             return connection.request(path, body, token)
         except GatewayError as error:
@@ -60,6 +59,12 @@ class EtcdKeys(KeySpace):
                 raise
             self._token = None
             raise OSError("the token has expired") from None
+
+    def fetch_token(self, connection: GatewayConnection) -> str:
+        """Return the shared token, after logging in if there is none."""
+        if (token := self._token) is None:
+            token = self._token = self._log_in(connection)
+        return token
 
     def _log_in(self, connection: GatewayConnection) -> str:
         login = {"name": self.endpoints[0].user, "password": self.endpoints[0].password}

@@ -1,0 +1,174 @@
+"""etcd as a `versioned-kv`: translates arguments into requests, and replies into results.
+
+The gateway writes 64-bit numbers as strings, and omits every field that is 0, false or empty.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from dscheck.recording.systems.key_value.etcd import EtcdSession
+from dscheck.recording.systems.key_value.etcd_gateway import (
+    GatewayError,
+    GatewayStream,
+    decode,
+    encode,
+    select_prefix,
+    unwrap,
+)
+from dscheck.recording.systems.system import NoEffect
+
+Fields = dict[str, Any]
+
+_REQUESTS: Final = {"get": "range", "range": "range", "put": "put", "delete": "delete_range", "txn": "txn"}
+_NUMBERS: Final = {"version": "mod_revision", "created": "create_revision", "writes": "version"}
+"""etcd's names for the numbers of an entry."""
+_TARGETS: Final = {"version": "MOD", "created": "CREATE", "writes": "VERSION"}
+_RELATIONS: Final = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
+
+
+class EtcdStore:
+    """The functions of `versioned-kv` on one session. The key of a call is a field of its argument."""
+
+    def __init__(self, session: EtcdSession) -> None:
+        self.session = session
+        self.is_shared = bool(session.key_prefix)
+        """Whether it is a user's cluster, which others may write and compact."""
+        self._prefix = f"{session.key_prefix}revisions/"
+        self._term = 0
+        """The Raft term of the latest reply."""
+        self._grant_terms: dict[int, int] = {}
+        """For each lease, the term before it was granted."""
+
+    def call(self, function: str, argument: Fields) -> Fields:
+        """Return the result, which may be a refusal. Raises NoEffect or one of the session's errors."""
+        try:
+            return self._send(function, argument)
+        except GatewayError as error:
+            if "requested lease not found" in str(error) and function != "renew":
+                return {"error": "no-lease"} if function == "put" else {"succeeded": False}
+            if "is a future revision" in str(error):
+                return {"error": "future"}
+            if "has been compacted" not in str(error):
+                raise
+            if self.is_shared:
+                raise NoEffect("another client has compacted that revision") from error
+            return {"error": "compacted"}
+
+    def _send(self, function: str, argument: Fields) -> Fields:
+        match function:
+            case "grant":
+                self._grant_terms[argument["lease"]] = self._term
+                request = {"ID": self._encode_lease(argument), "TTL": argument["ttl"]}
+                return {"ttl": int(self.session.request("lease/grant", request)["TTL"])}
+            case "renew":
+                self._renew(argument)
+                return {"succeeded": True}
+            case "revoke":
+                reply = self.session.request("lease/revoke", {"ID": self._encode_lease(argument)})
+                return {"succeeded": True, "revision": int(reply["header"]["revision"])}
+            case "compact":
+                self.session.run("kv/compaction", {"revision": argument["at"]})
+                return {}  # the reply's revision is read separately, and may be stale
+        path = "kv/" + _REQUESTS[function].replace("_", "")
+        reply = self.session.run(path, self._encode(function, argument))
+        self._term = int(reply["header"]["raft_term"])
+        return {**self._decode(function, argument, reply), "revision": int(reply["header"]["revision"])}
+
+    def _renew(self, argument: Fields) -> None:
+        """Renew a lease, and return only if that is binding.
+
+        A keep-alive does not go through Raft. A leader may refuse it because it has not applied the grant
+        yet, and other leaders never learn of it. So a linearizable read must show that there were no others.
+        """
+        reply = unwrap(self.session.request("lease/keepalive", {"ID": self._encode_lease(argument)}))
+        if int(reply.get("TTL", 0)) <= 0:
+            raise NoEffect("the leader does not know the lease")
+        header = self.session.run("kv/range", {"key": encode(self._prefix)})["header"]
+        if int(header["raft_term"]) != self._grant_terms[argument["lease"]]:
+            raise GatewayError("the leader has changed since the lease was granted")
+
+    def open_watch(self, argument: Fields) -> GatewayStream:
+        request = {**self._select(argument), "start_revision": argument["from"], "prev_kv": True}
+        return self.session.open_watch(request)
+
+    def decode_event(self, event: Fields) -> Fields:
+        pair = event["kv"]
+        if event.get("type") == "DELETE":
+            entry: Fields = {"value": None, "version": int(pair["mod_revision"])}
+        else:
+            entry = _decode_entry(pair)
+        if "prev_kv" in event:  # it is also missing after a compaction
+            entry["previous"] = _decode_entry(event["prev_kv"])
+        return {"key": self._decode_key(pair), **entry}
+
+    def _encode(self, function: str, argument: Fields) -> Fields:
+        if function == "txn":
+            return {
+                "compare": [self._encode_comparison(one) for one in argument["if"]],
+                "success": [self._encode_step(step) for step in argument["then"]],
+                "failure": [self._encode_step(step) for step in argument["else"]],
+            }
+        request = self._select(argument)
+        if function == "put":
+            lease = self._encode_lease(argument) if "lease" in argument else 0
+            return {**request, "value": encode(argument["value"]), "lease": lease, "prev_kv": True}
+        if function == "delete":
+            return {**request, "prev_kv": True}
+        options = {"limit": argument.get("limit", 0), "revision": argument.get("at", 0)}
+        return {**request, **options, "serializable": self.session.is_serializable}
+
+    def _encode_step(self, step: Fields) -> Fields:
+        return {f"request_{_REQUESTS[step['f']]}": self._encode(step["f"], step)}
+
+    def _encode_comparison(self, comparison: Fields) -> Fields:
+        [field] = comparison.keys() & _NUMBERS.keys()
+        test = {"target": _TARGETS[field], "result": _RELATIONS[comparison["is"]]}
+        return {**self._select(comparison), **test, _NUMBERS[field]: comparison[field]}
+
+    def _encode_lease(self, argument: Fields) -> str:
+        return str(self.session.first_lease + argument["lease"])
+
+    def _select(self, argument: Fields) -> Fields:
+        if "key" in argument:
+            return {"key": encode(self._prefix + argument["key"])}
+        if "prefix" in argument:
+            return select_prefix(self._prefix + argument["prefix"])
+        start, end = self._prefix + argument["start"], self._prefix + argument["end"]
+        return {"key": encode(start), "range_end": encode(end)}
+
+    def _decode(self, function: str, argument: Fields, reply: Fields) -> Fields:
+        match function:
+            case "get":
+                return _decode_entry(reply["kvs"][0]) if "kvs" in reply else {"value": None}
+            case "range":
+                entries = [
+                    {"key": self._decode_key(one), **_decode_entry(one)} for one in reply.get("kvs", ())
+                ]
+                return {
+                    "entries": entries,
+                    "count": int(reply.get("count", 0)),
+                    "more": bool(reply.get("more")),
+                }
+            case "put":
+                return {"previous": _decode_entry(reply["prev_kv"]) if "prev_kv" in reply else None}
+            case "delete":
+                result: Fields = {"count": int(reply.get("deleted", 0))}
+                if "key" in argument:
+                    result["previous"] = _decode_entry(reply["prev_kvs"][0]) if "prev_kvs" in reply else None
+                return result
+        succeeded = bool(reply.get("succeeded"))
+        steps = argument["then" if succeeded else "else"]
+        results = [
+            self._decode(step["f"], step, response[f"response_{_REQUESTS[step['f']]}"])
+            for step, response in zip(steps, reply.get("responses", ()), strict=True)
+        ]
+        return {"succeeded": succeeded, "results": results}
+
+    def _decode_key(self, pair: Fields) -> str:
+        return decode(pair["key"]).removeprefix(self._prefix)
+
+
+def _decode_entry(pair: Fields) -> Fields:
+    numbers = {field: int(pair.get(name, 0)) for field, name in _NUMBERS.items()}
+    return {"value": decode(pair.get("value", "")), **numbers}
