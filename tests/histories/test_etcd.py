@@ -6,9 +6,6 @@ import json
 from pathlib import Path
 from typing import Any
 
-import pytest
-
-from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
 
@@ -66,11 +63,9 @@ def test_single_step_requests_become_key_value_operations(tmp_path: Path) -> Non
         (1, "get", "ok", "x", None, "1"),
         (1, "get", "ok", "y", None, None),
         (1, "put", "info", "x", "2", None),
-        (1, "get", "ok", "x", None, "1"),
     ]
     assert [doubt.reason for doubt in history.account.doubts] == [
-        "a violation may be hidden in 1 revision, 1 range read "
-        "(they cannot be replayed: line 30 has no revision)"
+        "a violation may be hidden in 1 read (of a range or an earlier revision)"
     ]
 
 
@@ -87,10 +82,7 @@ def test_transaction_uses_the_branch_that_was_taken(tmp_path: Path) -> None:
         (("w", "x", "2"),),
         (("w", "y", "1"), ("w", "x", "3")),
     ]
-    with pytest.raises(
-        HistoryError, match=r"line 1: .*both branches of the transaction write, and it has no resp"
-    ):
-        read_pairs(tmp_path, (request, {"Error": "timeout"}))
+    assert read_pairs(tmp_path, (request, {"Error": "timeout"})).hints["datatype"] == "versioned-kv"
 
 
 def test_leased_keys_are_omitted(tmp_path: Path) -> None:
@@ -102,6 +94,5 @@ def test_leased_keys_are_omitted(tmp_path: Path) -> None:
     )
     assert [history.operation(row).key for row in range(len(history))] == ["y"]
     assert [doubt.reason for doubt in history.account.doubts] == [
-        "a violation may be hidden in 2 revisions, 2 leased operations "
-        "(they cannot be replayed: line 31 has no revision)"
+        "a violation may be hidden in 2 operations (on 1 key with a lease, which may expire)"
     ]

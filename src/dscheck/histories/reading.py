@@ -244,7 +244,13 @@ def _list_sources(source: Source | Sequence[Source]) -> list[Path]:
 def _select_files(sources: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Path]]:
     """Return the files of the history, and the other files in its folders."""
     files = list_files(sources)
-    return split_history_files(files, _score_file) if any(map(os.path.isdir, sources)) else (files, [])
+    if not any(map(os.path.isdir, sources)):
+        return files, []
+    from dscheck.histories.formats.etcd.reading import select_report_files  # slow to import
+
+    if report := select_report_files(files):
+        return report, [path for path in files if path not in report]
+    return split_history_files(files, _score_file)
 
 
 def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:

@@ -1,0 +1,60 @@
+"""Recognise a part of a report: without the writes of some clients, a correct etcd would look faulty."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import Final
+
+from dscheck.histories.formats.etcd.calls import Call
+from dscheck.histories.history import Suspect
+
+_WRITES: Final = ("put", "delete", "revoke")
+
+
+def suspect_missing_clients(paths: Sequence[Path], calls: Sequence[Call]) -> tuple[Suspect, ...]:
+    """Return a suspect if there is a sign of clients whose files were not given."""
+    sign = _find_unread_client(paths) or _find_foreign_write(calls) or _find_lone_client(calls)
+    remedy = "give the report's folder, with the files of all clients"
+    return (Suspect(f"writes that are missing: {sign}", remedy),) if sign else ()
+
+
+def _find_unread_client(paths: Sequence[Path]) -> str | None:
+    given = {path.resolve() for path in paths}
+    for report in {path.parent.parent for path in given if path.parent.name.startswith("client-")}:
+        for path in sorted(report.glob("client-*/operations.json")):
+            if path.resolve() not in given:
+                return f"{path.relative_to(report)} was not read"
+    return None
+
+
+def _find_foreign_write(calls: Sequence[Call]) -> str | None:
+    """Find an entry of which neither the value nor the revision belongs to a known write."""
+    steps = [step for call in calls for step in call.list_steps()]
+    values = {str(step.argument["value"]) for step in steps if step.function == "put"}
+    revisions = {_get_revision(call) for call in calls if _may_write(call)}
+    for result in (step.result for step in steps if step.result):
+        for entry in result.get("entries") or result.get("events") or [result]:
+            value, version = entry.get("value"), entry.get("version")
+            if version and version not in revisions and value is not None and str(value) not in values:
+                return f"no request wrote the value of revision {version:,}"
+    return None
+
+
+def _find_lone_client(calls: Sequence[Call]) -> str | None:
+    """Recognise a single client that saw more revisions than it made. It changes its id only after errors."""
+    if any(one.process != two.process and one.request.result is not None for one, two in pairwise(calls)):
+        return None
+    newest = max(map(_get_revision, calls))
+    if newest <= 1 + sum(map(_may_write, calls)):
+        return None
+    return f"the only client has too few to reach revision {newest:,}"
+
+
+def _may_write(call: Call) -> bool:
+    return any(step.function in _WRITES for step in call.list_steps())
+
+
+def _get_revision(call: Call) -> int:
+    return int((call.request.result or {}).get("revision", 0))

@@ -1,0 +1,79 @@
+"""etcd's calls as plain reads and writes, for `kv` and the levels that `versioned-kv` does not have.
+
+Revisions and conditions are ignored, and a transaction consists of the branch that was taken. Ranges, reads
+of a past revision, watches, and keys that ever had a lease are left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from dscheck.common.account import Omission
+from dscheck.common.formatting import plural
+from dscheck.histories.accounting import count_omission, name_omission, with_account
+from dscheck.histories.building import Builder, Micro
+from dscheck.histories.formats.etcd.calls import Call, Step
+from dscheck.histories.history import INFO, OK, History
+
+_FUNCTIONS: Final = {"r": "get", "w": "put", "delete": "delete"}
+
+
+def build_values_only(builder: Builder, calls: Sequence[Call]) -> History | None:
+    """Return single-key operations if every call has one step, and transactions otherwise.
+
+    Return None if nothing is left, or if the writes of a call are not known.
+    """
+    steps = [step for call in calls for step in call.list_steps()]
+    leased = {step.argument["key"] for step in steps if step.function == "put" and "lease" in step.argument}
+    operations = []
+    for call in calls:
+        if micro := [one for one in map(_to_micro, call.list_steps()) if one and one[1] not in leased]:
+            operations.append((call, micro))
+    if not operations or any(_has_unknown_writes(call.request) for call in calls):
+        return None
+    is_single = all(len(micro) == 1 for _, micro in operations)
+    for (process, request, start, end, line), micro in operations:
+        result = None
+        if is_single:
+            ((kind, key, value),) = micro
+            argument, result = (None, value) if kind == "r" else (value, None)
+            handle = builder.invoke(process, _FUNCTIONS[kind], argument, key=key, at=start, line=line)
+        else:
+            handle = builder.invoke(process, "txn", at=start, line=line, micro=micro)
+        builder.respond(handle, result, outcome=INFO if request.result is None else OK, at=end)
+    return with_account(builder.build(), left_out=_list_omissions(steps, leased))
+
+
+def _has_unknown_writes(request: Step) -> bool:
+    """Whether it is a transaction without a response, of which both branches write."""
+    return request.result is None and all(
+        any(step["f"] in ("put", "delete") for step in request.argument.get(branch, ()))
+        for branch in ("then", "else")
+    )
+
+
+def _to_micro(step: Step) -> Micro | None:
+    function, argument, result = step
+    if function == "put":
+        return "w", argument["key"], argument["value"]
+    if function == "delete":
+        return "delete", argument["key"], None
+    if function == "get" and "at" not in argument and (result is None or "value" in result):
+        return "r", argument["key"], None if result is None else result["value"]
+    return None
+
+
+def _list_omissions(steps: Sequence[Step], leased: set[str]) -> list[Omission]:
+    keyless = sum(step.function in ("grant", "revoke", "compact") for step in steps)
+    reads = sum(step.function in ("get", "range") and _to_micro(step) is None for step in steps)
+    on_leased = sum(micro[1] in leased for micro in map(_to_micro, steps) if micro)
+    lease_reason = f"on {plural(len(leased), 'key')} with a lease, which may expire"
+    remedy = "check linearizability with the model versioned-kv"
+    return [
+        name_omission("field", ["Revision", "Conditions"]),
+        count_omission(keyless, "request", "without a key"),
+        count_omission(sum(step.function == "watch" for step in steps), "response", "of a watch"),
+        count_omission(reads, "read", "of a range or an earlier revision", remedy=remedy, may_hide=True),
+        count_omission(on_leased, "operation", lease_reason, remedy=remedy, may_hide=True),
+    ]
