@@ -18,6 +18,10 @@ NODE_FAILURES: Final = "node_failures"
 """The hint that lists each `NodeFailure` of a recorded run."""
 
 
+NOT_VERSIONED: Final = "not read as a versioned-kv"
+"""The start of the warning that says why a table with the columns or commands of a store lacks that reading."""
+
+
 class NodeFailure(NamedTuple):
     """A node that exited by itself, or did not come back after a fault."""
 

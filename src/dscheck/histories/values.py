@@ -155,6 +155,13 @@ class Values:
         self.atoms.extend([text for _, text in new])
         return list(map(codes.__getitem__, keys))
 
+    def code_maps(self, fields: dict[str, Codes]) -> list[int]:
+        """Return the codes of many maps with the same fields, given the codes of each field's values."""
+        columns = []
+        for name in sorted(fields, key=self.code):
+            columns += [[self.code(name)] * len(fields[name]), fields[name].tolist()]
+        return [self._intern_compound(MAP, items) for items in zip(*columns, strict=True)]
+
     def value(self, code: int) -> Any:
         """Decode a code. Lists become tuples, and sets become frozensets."""
         return self._decode(code, dict)

@@ -55,6 +55,8 @@ def write(
     """
     name = choose_output_format(path, format)
     module = format_module(name)
+    if history.versioned is not None and name == "jsonl" and history.metadata.initial is None:
+        history = history.versioned()
     if history.watched is not None and name != "jsonl":
         history = _without_watched_details(history)
     history = _with_advice_to_convert_again(history)

@@ -6,13 +6,14 @@ import json
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import OK, READ, History, Suspect
+from dscheck.histories.history import OK, READ, History, Suspect, change_versioned
 from dscheck.histories.vocabulary import current_vocabulary
 
 INITIAL: Final = "initial"
@@ -37,7 +38,7 @@ def with_initial_fields(
         return history
     initial = documents[0].get(INITIAL)
     if type(initial) is int and fields.count((INITIAL, initial)) == len(documents):
-        history = replace(history, hints={**history.hints, INITIAL: initial})
+        history = history.with_initial(initial)
         history = with_account(history, guesses=[Guess(INITIAL, json.dumps(initial))])
         fields = [(name, value) for name, value in fields if name != INITIAL]
     unwritten = _collect_unwritten(history)
@@ -51,7 +52,14 @@ def with_initial_fields(
         if is_named or keys:
             cause = f"the unused field {shorten_input(name)}, which may have initial values"
             suspects.append(Suspect(cause, use, None if is_named else keys))
-    return replace(history, suspects=(*history.suspects, *dict.fromkeys(suspects)))
+    return _with_suspects(tuple(dict.fromkeys(suspects)), history)
+
+
+def _with_suspects(suspects: tuple[Suspect, ...], history: History) -> History:
+    # the versioned reading has other codes for its keys
+    on_all_keys = tuple(replace(suspect, keys=None) for suspect in suspects)
+    history = change_versioned(history, partial(_with_suspects, on_all_keys))
+    return replace(history, suspects=(*history.suspects, *suspects))
 
 
 def _iter_fields(

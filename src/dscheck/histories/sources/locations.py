@@ -11,13 +11,14 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 import numpy as np
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import History
+from dscheck.histories.history import History, change_versioned
 
 _LINES_PER_FILE: Final = 1 << 40
 """Must match `FILE_SHIFT` in the engine."""
@@ -44,7 +45,7 @@ def unpack_lines(history: History, paths: Sequence[Path]) -> History:
     if readings := history.other_readings:
         readings = replace(readings, histories=tuple(unpack_lines(one, paths) for one in readings.histories))
     return replace(
-        history,
+        change_versioned(history, partial(unpack_lines, paths=paths)),
         line=lines,
         file=(numbers - 1).astype(np.int32),
         files=names,

@@ -12,6 +12,30 @@ from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 
 _NAME_WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
+STORE_ROLES: Final = {
+    "if_absent": "ifabsent ifnotexists nx",
+    "if_present": "ifpresent ifexists xx",
+    "if_value": "ifvalue expected expectedvalue",
+    "if_match": "ifmatch ifversion ifrevision ifgenerationmatch expectedversion expectedrevision "
+    "expectedmodrevision expectedgeneration expectedetag",
+    "if_none_match": "ifnonematch",
+    "version": "etag version rowversion resourceversion generation",
+    "mod_revision": "modrevision modrev",
+    "create_revision": "createrevision",
+    "writes": "",
+    "revision": "revision rev",
+    "previous": "prev previous prevvalue previousvalue",
+    "count": "deleted deletedcount numdeleted",
+    "lease": "lease leaseid",
+    "prefix": "prefix",
+    "limit": "limit maxkeys",
+    "keys": "keys listedkeys",
+    "more": "more hasmore truncated istruncated",
+    "watch": "watchid",
+    "from_revision": "fromrevision startrevision",
+    "change": "change event eventtype type",
+}
+"""The roles in the log of a key-value store, with the headers that `key_value` examines for each."""
 ROLES: Final[dict[str, tuple[str, ...]]] = {
     "process": (
         "process",
@@ -84,6 +108,7 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
     ),
     "commit_stamp": ("commitstamp", "cts", "committs"),
     "final": (),
+    **dict.fromkeys(STORE_ROLES, ()),
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 

@@ -12,9 +12,10 @@ information that the table lacks.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,8 +30,16 @@ from dscheck.histories.formats.columns.fields import count_groups
 from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
-from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
-from dscheck.histories.formats.columns.mapping import Roles, assign_roles, parse_mapping, strip_units
+from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema, rename_functions
+from dscheck.histories.formats.columns.key_value.recognition import needs_versioned, recognise
+from dscheck.histories.formats.columns.key_value.translation import translate
+from dscheck.histories.formats.columns.mapping import (
+    STORE_ROLES,
+    Roles,
+    assign_roles,
+    parse_mapping,
+    strip_units,
+)
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import OVERLAP_FIX, read_event_rows
@@ -41,7 +50,7 @@ from dscheck.histories.formats.columns.rows.transactions import read_transaction
 from dscheck.histories.formats.columns.status.meanings import normalise_word
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import History, OtherReadings
+from dscheck.histories.history import NOT_VERSIONED, History, OtherReadings, change_versioned
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.concatenation import concatenate
@@ -50,6 +59,7 @@ from dscheck.histories.sources.locations import find_common_folder, unpack_error
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.validation import validate
+from dscheck.histories.vocabulary import has_own_functions
 
 _ROW_READERS: Final = {
     RowKind.OPERATION: read_operation_rows,
@@ -64,8 +74,39 @@ def read_table(table: Table) -> History:
     Raises OpenQuestions if it is ambiguous, and HistoryError, with the line, if it is invalid.
     """
     filtered, dropped = table.filter_operations()
-    schema = infer_schema(filtered)
-    cells = parse_cells(schema)
+    filtered = rename_functions(filtered)
+    versioned, failure = None, None
+    if not (table.is_exact or table.is_written_by_dscheck or has_own_functions.get()):
+        try:
+            versioned = _read_versioned(table, filtered, dropped)
+        except HistoryError as error:
+            failure = error
+    try:
+        schema = infer_schema(filtered)
+        history = _read_cells(table, dropped, schema, parse_cells(schema))
+    except HistoryError:
+        if versioned:
+            return versioned()
+        if failure and needs_versioned(filtered):
+            raise failure from None
+        raise
+    if failure and any(map(table.named.get, STORE_ROLES)):
+        raise failure
+    if failure and (history.account.doubts or needs_versioned(filtered)):
+        warnings = [*history.hints.get("warnings", ()), f"{NOT_VERSIONED}: {failure}"]
+        history = replace(history, hints={**history.hints, "warnings": warnings})
+    return replace(history, versioned=versioned)
+
+
+def _read_versioned(table: Table, filtered: Table, dropped: int) -> Callable[[], History] | None:
+    if (found := recognise(filtered)) is None:
+        return None
+    plain = with_account(_read_cells(table, dropped, found.schema, found.cells), left_out=found.omissions)
+    validate(plain)
+    return partial(translate, plain, found.details)
+
+
+def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> History:
     resolver = OutcomeResolver(result_column=_find_result_column(schema))
     operations = _ROW_READERS[schema.kind](schema, cells, resolver)
     history, rows = build_history(schema, cells, operations)
@@ -253,12 +294,16 @@ def _read_merged_rows(rows: Rows, path: Path, format: str, mapping: Mapping[str,
     history = read_table(Table.from_columns(path, format, rows.headers, rows.columns, rows.lines, mapping))
     history = with_initial_fields(history, rows.report.documents)
     if rows.truncated_rows:
-        history.hints["partial"] = True
+        history = _mark_partial(history)
     truncated = count_omission(rows.truncated_rows, "row", "the last one is incomplete")
     unchosen = [omission for omission in rows.report.left_out if omission.ignored]  # the other tables
     others = [omission for omission in list_omissions(rows.report) if omission not in unchosen]
     history = with_account(history, guesses=rows.report.guesses, left_out=[truncated, *others])
     return with_account(history, left_out=unchosen, warn=False)
+
+
+def _mark_partial(history: History) -> History:
+    return replace(change_versioned(history, _mark_partial), hints={**history.hints, "partial": True})
 
 
 aliases.names(__name__, {"history_of": "read_table"})

@@ -68,7 +68,6 @@ class Schema:
 def infer_schema(table: Table) -> Schema:
     """Decide what the rows and columns mean. Raises OpenQuestions with all that is ambiguous or missing."""
     questions = Questions()
-    table = _rename_functions(table)
     may_overlap = table.is_exact or has_row_ids(table)
     table = with_transaction_ids(table) if table.is_exact else _infer_roles(table, questions)
     kind = choose_row_kind(table)
@@ -100,7 +99,7 @@ def infer_schema(table: Table) -> Schema:
     )
 
 
-def _rename_functions(table: Table) -> Table:
+def rename_functions(table: Table) -> Table:
     """Apply the option `functions`, before the names decide which values are results."""
     vocabulary = current_vocabulary()
     vocabulary.applied |= {"functions", "outcomes", "decimal", "ignore"}

@@ -1,8 +1,8 @@
 """Time-to-live columns: a key that has expired is not a lost write.
 
-No data type models expiry. So the operations that may have seen it count as unknown, and the history holds
-only if it also holds without any expiry (see `History.other_readings`). A value that is read after its
-time to live is a doubt.
+Only `versioned-kv` has expiry. For other data types, the operations that may have seen it count as unknown,
+and the history holds only if it also holds without any expiry (see `History.other_readings`). A value that is
+read after its time to live is a doubt.
 """
 
 from __future__ import annotations

@@ -1,0 +1,133 @@
+"""`Log`: the plain operations of a table, and the columns that may say more about them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.account import Guess, Omission
+from dscheck.histories.formats.columns.cells import is_empty
+from dscheck.histories.formats.columns.fields import Field, Rows, check_rows
+from dscheck.histories.formats.columns.key_value.names import REPLY_ROLES
+from dscheck.histories.formats.columns.key_value.translation import UNSET, Details, Uncertainty
+from dscheck.histories.formats.columns.status.meanings import Status, lookup_declared, lookup_status
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import OK, History
+from dscheck.histories.sources.column import MISSING, Column, Mask
+from dscheck.histories.values import NIL, Codes
+
+_DEFAULTS: Final = ("", "0", "false", "[]")
+"""What loggers write for a field that a function does not have."""
+
+
+@dataclass
+class Log:
+    """The state of recognition. Each array has one entry for each operation of `history`."""
+
+    table: Table
+    history: History
+    commands: Column
+    """The recorded name of the function, simplified."""
+    statuses: Column
+    calls: Rows
+    """The row of the table that has the call."""
+    returns: Rows
+    candidates: dict[str, list[Field]]
+    details: Details = field(default_factory=Details)
+    used: set[str] = field(default_factory=set)
+    """The headers of the columns that were understood."""
+    has_versions: bool = False
+    answered: list[int] = field(default_factory=list)
+    """The operations whose status looks like a failure, but is a result."""
+    guesses: list[Guess] = field(default_factory=list)
+    omissions: list[Omission] = field(default_factory=list)
+
+    def is_named(self, *roles: str) -> bool:
+        """Return whether the user has named the column of one of these roles."""
+        return any(map(self.table.named.get, roles))
+
+    def is_result_shared(self, *roles: str) -> bool:
+        """Return whether the user has given the column of results one of these roles too."""
+        return self.table.has("result") and self.table.roles.header("result") in map(
+            self.table.named.get, roles
+        )
+
+    def mark_meaning(self, *statuses: Status) -> Mask:
+        return self.statuses.map(statuses.__contains__, np.bool_)
+
+    def mark_statuses(self, pattern: str) -> Mask:
+        """Return a mask of the operations whose status or error matches, unless the user gave its meaning."""
+        marked = np.zeros(len(self.table.lines), np.bool_)
+        for column in filter(None, [self.table.fields.get("outcome"), *self.table.error_fields]):
+            words = {
+                word for word in column.vocabulary if re.search(pattern, word) and not lookup_declared(word)
+            }
+            marked |= column.words.map(words.__contains__, np.bool_)
+        return marked[self.returns]
+
+    def mark_ok(self, *functions: str) -> Mask:
+        marked: Mask = self.history.calls(*functions) & (self.history.outcome == OK)
+        return marked
+
+    def mark_commands(self, *commands: str) -> Mask:
+        return self.commands.map(commands.__contains__, np.bool_)
+
+    def mark_arguments(self, *names: str) -> Mask:
+        """Return a mask of the operations whose argument has one of these fields."""
+        marked = np.zeros(len(self.history), np.bool_)
+        for name in self.details.arguments.keys() & names:
+            marked |= self.details.arguments[name] != UNSET
+        return marked
+
+    def require(self, invalid: Mask, problem: str, fix: str = "read the log with a mapping") -> None:
+        """Raise HistoryError at the first of the `invalid` operations, if there is one."""
+        if invalid.any():
+            check_rows(invalid, self.history.line.tolist(), problem, fix)
+
+    def align(self, column: Field, role: str, *functions: str) -> Field:
+        """Return the cell of each operation. Raises HistoryError if another function than these has one."""
+        own, other = (self.returns, self.calls) if role in REPLY_ROLES else (self.calls, self.returns)
+        fits = self.history.calls(*functions)
+        is_shared = any(one.header == column.header for one in self.table.fields.values())
+        if not is_shared:
+            is_set = ~column.words.map(_DEFAULTS.__contains__, np.bool_) & column.filled
+            problem = f"{column.header} is filled, but only {', '.join(functions)} can have the role {role}"
+            self.require(is_set[own] & ~fits, problem)
+            differs = column.cells.codes[own] != column.cells.codes[other]
+            self.require(is_set[other] & differs, f"the call and its return differ in {column.header}")
+        cells = column.cells.take(own)
+        cells = cells if fits.all() else cells.replace(~fits, MISSING)
+        return Field(column.header, cells, self.history.line.tolist())
+
+    def encode(self, column: Field, parse: Callable[[Any], Any]) -> Codes:
+        """Return the code of each parsed cell, and NIL for an empty one."""
+        code = self.history.values.code
+        return column.parse(lambda cell: NIL if is_empty(cell) else code(parse(cell)), np.int64)
+
+    def answer(self, rows: Mask, meaning: str = "") -> None:
+        """Make these operations ok, because their status is a result."""
+        self.answered += np.flatnonzero(rows).tolist()
+        self.history = replace(self.history, outcome=np.where(rows, np.uint8(OK), self.history.outcome))
+        if meaning and rows.any():
+            column = self.table.fields.get("outcome") or self.table.error_fields[0]
+            words = column.words.take(self.returns[rows]).distinct
+            codes = [word for word in words if lookup_status(word) is Status.REJECTED]
+            self.guesses += [Guess(f"{column.header} {word}", meaning) for word in codes]
+            if not codes:
+                self.guesses.append(Guess("an error that names the condition", meaning))
+
+    def suspect(self, name: str, rows: Mask, cause: str, remedy: str) -> None:
+        """Note that a field of these operations is uncertain."""
+        if rows.any():
+            self.details.uncertainties.append(Uncertainty(name, rows, cause, remedy))
+
+    def use(self, column: Field, role: str, meaning: str = "") -> None:
+        """Note that a column was understood."""
+        self.used.add(column.header)
+        self.guesses.append(Guess(role, column.header, "--columns"))
+        if meaning:
+            self.guesses.append(Guess(column.header, meaning))

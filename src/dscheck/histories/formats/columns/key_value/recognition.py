@@ -1,0 +1,235 @@
+"""Decide whether a table is the log of a versioned key-value store, and what its columns mean."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from dscheck.common.account import Guess, Omission
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import Field, combine
+from dscheck.histories.formats.columns.inference.row_kinds import RowKind
+from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
+from dscheck.histories.formats.columns.key_value import replies, requests, versions
+from dscheck.histories.formats.columns.key_value.log import Log
+from dscheck.histories.formats.columns.key_value.names import FUNCTIONS, find_candidates, simplify
+from dscheck.histories.formats.columns.key_value.translation import Details
+from dscheck.histories.formats.columns.mapping import STORE_ROLES
+from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
+from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
+from dscheck.histories.formats.columns.rows.events import read_event_rows
+from dscheck.histories.formats.columns.rows.operations import build_history, read_operation_rows
+from dscheck.histories.formats.columns.status.evidence import gather_evidence
+from dscheck.histories.formats.columns.status.meanings import Status
+from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver
+from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.history import NEVER
+from dscheck.histories.sources.column import Column
+from dscheck.specifications.meanings import fit_one_type
+
+Readers = Mapping[str, Callable[[Log, Field, str], None]]
+"""The function that reads a column of each role, in the order in which they run."""
+
+_REQUEST_READERS: Final[Readers] = {
+    "if_absent": requests.read_flag,
+    "if_present": requests.read_flag,
+    "if_match": versions.read_if_match,
+    "if_none_match": versions.read_if_none_match,
+    "if_value": requests.read_if_value,
+    "ttl": requests.read_ttl,
+    "lease": requests.read_lease,
+    "prefix": requests.read_prefix,
+    "limit": requests.read_limit,
+    "watch": requests.read_stream,
+    "from_revision": requests.read_from_revision,
+}
+_REPLY_READERS: Final[Readers] = {
+    "mod_revision": versions.read_version,
+    "revision": versions.read_version,
+    "version": versions.read_version,
+    "create_revision": versions.read_entry_number,
+    "writes": versions.read_entry_number,
+    "previous": replies.read_previous,
+    "count": replies.read_count,
+    "keys": replies.read_keys,
+    "more": replies.read_more,
+    "change": replies.read_change,
+}
+
+
+class Recognised(NamedTuple):
+    """The table as plain operations, in which a refusal is ok, and the details that those lack."""
+
+    schema: Schema
+    cells: Cells
+    details: Details
+    omissions: list[Omission]
+
+
+def needs_versioned(table: Table) -> bool:
+    """Return whether the user has named a role of a store, or no other data type has the commands."""
+    return any(map(table.named.get, STORE_ROLES)) or not fit_one_type(set(table.calls.names.distinct) - {""})
+
+
+def recognise(table: Table) -> Recognised | None:
+    """Return None if the table has nothing that only a `versioned-kv` has.
+
+    Raises HistoryError if it has, but is not understood.
+    """
+    commands = table.calls.names.recode(simplify)
+    unknown = sorted(set(commands.distinct) - FUNCTIONS.keys() - {""})
+    if unknown or not table.has("function", "key") or table.has("micro"):
+        if any(map(table.named.get, STORE_ROLES)):
+            problem = (
+                f"{unknown[0][:40]!r} is no command of a key-value store"
+                if unknown
+                else "each row needs a function and a key"
+            )
+            raise HistoryError(problem, fix="use {functions=} and {columns=}, or a mapping")
+        return None
+    candidates = find_candidates(table)
+    if not candidates.keys() - {"change"} and not needs_versioned(table):
+        return None
+    if (
+        table.has("ttl")
+        and table.fields["ttl"].filled.any()
+        and table.fields["ttl"] not in candidates.get("ttl", ())
+    ):
+        header = table.roles.header("ttl")
+        fix = f"if it is a duration, give the unit, as in {{columns=ttl={header}:s}}"
+        raise HistoryError(f"{header} may be the time of expiry", fix=fix)
+    has_values = any(map(table.has, VALUE_ROLES))
+    schema = infer_schema(_with_plain_functions(table, commands, candidates))
+    if schema.kind is RowKind.STEP:
+        return None
+    schema, cells = _separate_watches(schema, parse_cells(schema))
+    log = _start_log(schema, cells, commands, candidates)
+    if has_values:
+        requests.read_values(log)
+    _read_details(log)
+    if not log.used and not needs_versioned(table):
+        return None
+    recognised = _finish(log, schema, cells)
+    if not has_values and recognised.schema.unused and "value" not in table.named:
+        fix = "name it with {columns=value=...}; if the log has none, use {columns=value=}"
+        raise HistoryError("no column is the value", fix=fix)
+    return recognised
+
+
+def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[str, list[Field]]) -> Table:
+    """Replace each command by its function, and keep only the roles of plain operations."""
+    renamed = {"cas": "put"} if candidates.keys() & {"if_value", "if_match"} else {}
+    if not any(map(table.has, VALUE_ROLES)):
+        renamed["get"] = "head"
+        roles = replace(table.roles, headers=[*table.roles.headers, "(none)"])
+        table = replace(table, roles=roles, columns=[*table.columns, Column.repeat(None, len(table.lines))])
+        table = table.with_role("value", len(table.columns) - 1)
+    functions = commands.recode(FUNCTIONS.get).recode(lambda name: renamed.get(name, name))
+    if "prefix" in candidates:
+        is_range = candidates["prefix"][0].filled & table.fields["key"].cells.mark_empty()
+        functions = combine(
+            lambda name, is_range: "delete_prefix" if is_range and name == "delete" else name,
+            functions,
+            is_range,
+        )
+    return table.with_cells({"function": functions}).without("ttl", *STORE_ROLES)
+
+
+def _separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
+    """Make each watch event an instant in a process of its own, since it may arrive during a call."""
+    is_event = cells.functions.names.map("watch".__eq__, np.bool_)
+    if not is_event.any() or schema.intervals is None or cells.process is None:
+        return schema, cells
+    starts, ends = schema.intervals
+    ends = np.where(is_event & (ends == NEVER), starts, ends)
+    process = cells.process.copy()
+    for code in np.intersect1d(process[is_event], process[~is_event]).tolist():
+        process[is_event & (process == code)] = cells.values.code(f"{cells.values.value(code)}#watch")
+    return replace(schema, intervals=(np.where(is_event, ends, starts), ends)), replace(
+        cells, process=process
+    )
+
+
+def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[str, list[Field]]) -> Log:
+    # unused columns make no outcome unknown here: the reading that ignores them needs the details too
+    cells = replace(cells, evidence=cells.evidence.recode(lambda one: one._replace(suspected=None)))
+    read_rows = read_event_rows if schema.kind is RowKind.EVENT else read_operation_rows
+    operations = read_rows(schema, cells, OutcomeResolver())
+    history, calls = build_history(schema, cells, operations)
+    if not history.ordered_in_time:
+        fix = "name their columns: {columns=invoked=...,returned=...}"
+        raise HistoryError("versions, conditions and expiry are checked only with times", fix=fix)
+    partners = np.arange(len(cells.lines))
+    is_return = operations.owners != partners
+    partners[operations.owners[is_return]] = np.flatnonzero(is_return)
+    returns = partners[calls]
+    if {
+        "mod_revision",
+        "create_revision",
+        "version",
+    } <= candidates.keys() and not schema.table.named.keys() & {"version", "writes"}:
+        candidates["writes"] = candidates.pop("version")  # etcd's three numbers
+    return Log(
+        schema.table, history, commands.take(calls), schema.statuses.take(returns), calls, returns, candidates
+    )
+
+
+def _read_details(log: Log) -> None:
+    creates = log.mark_commands("setnx", "putifabsent")
+    log.details.arguments.add("if_absent", creates, log.history.values.code(True))
+    _read_columns(log, _REQUEST_READERS)
+    requests.check_requests(log)
+    requests.choose_tolerance(log)
+    replies.read_refusals(log)
+    replies.read_existence(log)
+    _read_columns(log, _REPLY_READERS)
+    versions.resolve_version_zero(log)
+    replies.read_delete_results(log)
+    replies.read_listings(log)
+    replies.read_events(log)
+
+
+def _read_columns(log: Log, readers: Readers) -> None:
+    """Read the candidates for some roles. A reply that is not understood stays an unused column.
+
+    Any other column changes what the calls do, so then the whole table is not understood.
+    """
+    for role, read in readers.items():
+        columns = log.candidates.get(role, [])
+        if len(columns) > 1 and role not in ("ttl", "version"):
+            problem = f"{columns[0].header!r} and {columns[1].header!r} may both have the role {role}"
+            raise HistoryError(problem, fix=f"choose one: {{columns={role}={columns[0].header}}}")
+        for column in columns:
+            try:
+                read(log, column, role)
+            except HistoryError:
+                if log.is_named(role) or role in _REQUEST_READERS or role == "keys":
+                    raise
+
+
+def _finish(log: Log, schema: Schema, cells: Cells) -> Recognised:
+    unused = tuple(column for column in schema.unused if column.header not in log.used)
+    is_answered = np.zeros(len(cells.lines), np.bool_)
+    is_answered[log.returns[log.answered]] = True
+    evidence = combine(
+        lambda said, is_ok: Evidence(Status.OK) if is_ok else said,
+        gather_evidence(schema.table, schema.statuses, unused),
+        is_answered,
+    )
+    renamed = [
+        Guess(FUNCTIONS[command], command)
+        for command in log.commands.distinct
+        if command != FUNCTIONS[command]
+    ]
+    replaced = {guess.name for guess in log.guesses}
+    guesses = (*(guess for guess in schema.guesses if guess.name not in replaced), *renamed, *log.guesses)
+    cells = replace(
+        cells,
+        evidence=evidence,
+        has_value=cells.has_value | is_answered,
+        has_result=cells.has_result | is_answered,
+    )
+    return Recognised(replace(schema, unused=unused, guesses=guesses), cells, log.details, log.omissions)

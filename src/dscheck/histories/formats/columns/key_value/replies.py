@@ -1,0 +1,248 @@
+"""Read what the store replied: refusals, counts, previous values, listings and watch events."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.common.account import Guess
+from dscheck.common.option_names import format_option
+from dscheck.histories.formats.columns.cells import parse_identifier, parse_value
+from dscheck.histories.formats.columns.fields import Field
+from dscheck.histories.formats.columns.key_value.log import Log
+from dscheck.histories.formats.columns.key_value.requests import (
+    CONDITIONS,
+    LEASE_FUNCTIONS,
+    encode_stored_values,
+    parse_count,
+    parse_flag,
+)
+from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
+from dscheck.histories.formats.columns.status.meanings import Status, normalise_word
+from dscheck.histories.history import FAIL, OK
+from dscheck.histories.sources.column import Column, Mask
+from dscheck.histories.values import ATOM, NIL, Codes
+
+_REFUSAL: Final = r"^412\b|precondition.?failed|conditional.?check.?failed|condition.?not.?met|^not.stored$"
+_HTTP_SUCCESS: Final = r"^20[0146]$"
+_YES: Final = (True, 1, "OK", "ok", "STORED")
+_NO: Final = (False, 0, "NOT_STORED")
+_CONDITION_ROLES: Final = ("if_absent", "if_present", "if_value", "if_match", "if_none_match")
+_CHANGES: Final = {"put": True, "added": True, "modified": True, "delete": False, "deleted": False}
+"""Whether the key exists after each kind of event."""
+
+
+def _get_replies(log: Log) -> Codes:
+    """Return the results. A shared value column has that of each function that writes no value."""
+    history = log.history
+    return np.where((history.result != NIL) | history.calls("put", "cas"), history.result, history.argument)
+
+
+def _mark_replies(log: Log, replies: tuple[Any, ...]) -> Mask:
+    return np.isin(_get_replies(log), list(map(log.history.values.code, replies)))
+
+
+def _encode_flags(log: Log, flags: Mask) -> Codes:
+    return np.where(flags, log.history.values.code(True), log.history.values.code(False))
+
+
+def read_refusals(log: Log) -> None:
+    """Decide whether each call that the store may refuse has succeeded."""
+    history, replies = log.history, _get_replies(log)
+    is_conditional, needs_target = log.mark_arguments(*CONDITIONS), history.calls("expire", "renew", "revoke")
+    may_be_refused = is_conditional | needs_target
+    by_status = is_conditional & log.mark_statuses(_REFUSAL)
+    log.answer(by_status, "the condition was false")
+    is_missing = log.mark_meaning(Status.NOT_FOUND) & (
+        needs_target | log.mark_arguments("if_present", "if_version")
+    )
+    log.answer(is_missing)
+    by_status |= is_missing
+
+    rows = log.mark_ok("put", "cas", "expire", *LEASE_FUNCTIONS) | (log.mark_ok("delete") & is_conditional)
+    rows &= ~by_status
+    yes, no, is_nil = _mark_replies(log, _YES), _mark_replies(log, _NO), replies == NIL
+    fix = "write true or false; if it is a version or the previous value, name the column with {columns=}"
+    if log.is_result_shared("version", "mod_revision", "revision", "previous"):
+        yes, no, is_nil = np.zeros_like(rows), np.zeros_like(rows), rows
+    log.require(rows & ~(yes | is_nil | (no & may_be_refused)), "the result is not understood", fix)
+    if not (rows & (replies == 1)).any():
+        is_redis = log.mark_commands("setnx", "expire", "pexpire")
+        log.require(rows & (replies == 0) & ~is_redis, "the result 0 may mean success or refusal", fix)
+    is_silent = rows & may_be_refused & is_nil & ~log.mark_statuses(_HTTP_SUCCESS) & ~history.calls("cas")
+    puts = rows & history.calls("put")
+    if (puts & yes).any() and not (puts & is_nil & ~is_conditional).any():
+        is_nil_reply = is_silent & puts & log.mark_arguments("if_absent", "if_present")
+        if is_nil_reply.any():
+            log.guesses.append(Guess("nil from a conditional write", "the condition was false"))
+        no, is_silent = no | is_nil_reply, is_silent & ~is_nil_reply
+    succeeded = _encode_flags(log, ~(by_status | no))
+    log.details.results.add("succeeded", by_status | (rows & may_be_refused), succeeded)
+
+    is_unsuccessful = (
+        by_status | (history.outcome == FAIL) | log.mark_meaning(Status.REJECTED, Status.NEGATIVE)
+    )
+    if (is_conditional & is_unsuccessful).any() or log.is_named(*_CONDITION_ROLES):
+        is_silent &= ~is_conditional
+    remedy = "record true or false as the result of each"
+    log.suspect(
+        "succeeded", is_silent, "calls that may have been refused, since the log shows no refusal", remedy
+    )
+
+
+def read_existence(log: Log) -> None:
+    """Read the replies to HEAD and EXISTS."""
+    is_missing = log.history.calls("head") & log.mark_meaning(Status.NOT_FOUND)
+    log.answer(is_missing)
+    is_missing |= _mark_replies(log, (False, 0))
+    is_found = _mark_replies(log, (True, 1)) | (log.mark_statuses(_HTTP_SUCCESS) & (_get_replies(log) == NIL))
+    rows = log.mark_ok("head") & (log.details.results.get("exists", UNSET) == UNSET)
+    problem = "the row does not say whether the key exists"
+    log.require(rows & ~is_found & ~is_missing, problem, "write true or false as its result")
+    log.details.results.add("exists", rows, _encode_flags(log, ~is_missing))
+
+
+def read_count(log: Log, column: Field, role: str) -> None:
+    counts = log.encode(log.align(column, role, "delete", "delete_prefix"), parse_count)
+    rows = log.mark_ok("delete", "delete_prefix") & (counts != NIL)
+    if not rows.any():
+        return
+    log.details.results.add("count", rows, counts)
+    if (counts[rows] == 1).all() and column.names == {"deleted"} and not log.is_named(role):
+        remedy = f"if it is a count, use {format_option('columns', f'count={column.header}')}"
+        log.suspect("count", rows, f"the column {column.header}, which may only mark deletes", remedy)
+    log.use(column, role)
+
+
+def read_delete_results(log: Log) -> None:
+    """Read the results of unconditional deletes as counts, unless a column has those."""
+    replies, code = _get_replies(log), log.history.values.code
+    rows = log.mark_ok("delete", "delete_prefix") & ~log.mark_arguments(*CONDITIONS)
+    rows &= ~_mark_replies(log, (None, "OK", "ok"))
+    if "count" in log.details.results or log.is_result_shared("previous", "revision") or not rows.any():
+        return
+    is_single = log.history.calls("delete")
+    counts = np.select([is_single & (replies == code(True)), replies == code(False)], [1, 0], replies)
+    most = np.where(is_single, 1, len(rows))
+    log.require(rows & ((counts < 0) | (counts > most)), "the result of delete is not a count")
+    log.details.results.add("count", rows, counts)
+    rows &= ~log.mark_meaning(Status.NOT_FOUND)
+    if rows.any():
+        log.guesses.append(Guess("results of delete", "the number of deleted keys"))
+    if len(np.unique(counts[rows])) == 1:
+        remedy = "record the counts in a column deleted_count"
+        log.suspect("count", rows, "the results of delete, which may only acknowledge the call", remedy)
+
+
+def read_previous(log: Log, column: Field, role: str) -> None:
+    """Read the values that writes replaced. A refused write may have the one that it expected instead."""
+    history, functions = log.history, ("put", "cas", "delete", "watch")
+    codes = encode_stored_values(log, log.align(column, role, *functions), role)
+    rows = log.mark_ok(*functions) & np.isin(history.function, history.function[codes != NIL])
+    if not log.is_named(role):
+        rows &= log.details.results.get("succeeded", UNSET) != history.values.code(False)
+        remedy = f"if they mean absent, use {format_option('columns', f'previous={column.header}')}"
+        log.suspect(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)
+        rows &= (codes != NIL) | ~history.calls("watch")
+    log.details.results.add(role, rows, Maps(value=codes).encode(rows, history.values))
+    log.use(column, role)
+
+
+def read_keys(log: Log, column: Field, role: str) -> None:
+    _add_entries(log, log.align(column, role, "list"))
+    if "list" in log.history.functions:
+        log.use(column, role)
+
+
+def _add_entries(log: Log, column: Field) -> None:
+    rows = log.mark_ok("list")
+    entries = log.encode(column, _parse_keys)
+    fix = "write [] if it found none; if another column has them, use {columns=keys=...}"
+    log.require(rows & (entries == NIL), "the listing has no keys", fix)
+    log.details.results.add("entries", rows, entries)
+
+
+def _parse_keys(cell: Any) -> list[Any]:
+    keys = parse_value(cell)
+    if not isinstance(keys, tuple | list) or not all(type(key) in (str, int) for key in keys):
+        raise ValueError(f"{str(cell)[:40]!r} is not a JSON list of keys")
+    return list(map(parse_identifier, keys))
+
+
+def read_more(log: Log, column: Field, role: str) -> None:
+    flags = log.encode(log.align(column, role, "list"), parse_flag)
+    if (flags != NIL).any():
+        log.details.results.add(role, flags != NIL, flags)
+        log.use(column, role)
+
+
+def read_listings(log: Log) -> None:
+    history, arguments, results = log.history, log.details.arguments, log.details.results
+    rows, values = history.calls("list"), history.values
+    arguments.add("prefix", rows & ~log.mark_arguments("prefix"), values.code(""))
+    if "prefix" in arguments:
+        log.require((history.key != NIL) & (history.key < ATOM), "the key is a number, so it has no prefix")
+    if not rows.any():
+        return
+    if "entries" not in results:
+        replies = Column.of(np.where(log.mark_ok("list"), _get_replies(log), NIL).tolist())
+        _add_entries(log, Field("the result", replies.recode(values.value), history.line.tolist()))
+    is_snapshot = results.get("revision", UNSET) != UNSET
+    arguments.add("atomic", rows & np.logical_not(is_snapshot), values.code(False))
+    if "atomic" in arguments:
+        log.guesses.append(Guess("listings", "not atomic"))
+
+
+def read_change(log: Log, column: Field, role: str) -> None:
+    column = log.align(column, role, "watch")
+    rows, words = log.mark_ok("watch"), column.cells.recode(normalise_word)
+    log.require(
+        rows & ~words.map(_CHANGES.__contains__, np.bool_), f"{column.header} is neither put nor delete"
+    )
+    if rows.any():
+        log.details.results.add("exists", rows, _encode_flags(log, words.map(_CHANGES.get, np.bool_)))
+        log.use(column, role)
+
+
+def read_events(log: Log) -> None:
+    """Make a response of the successive events of a watch that have the same revision."""
+    history, arguments, results = log.history, log.details.arguments, log.details.results
+    rows, values, replies = history.calls("watch"), history.values, _get_replies(log)
+    if not rows.any():
+        return
+    log.require(rows & (history.outcome != OK), "the row of a watch is not an event")
+    lacks_revision = (results.get("version", UNSET) == UNSET) | ("versions" not in log.details.options)
+    log.require(rows & lacks_revision, "the event has no revision", "use {columns=mod_revision=...}")
+    log.require(
+        rows & (not log.table.has("process")), "the event has no process", "use {columns=process=...}"
+    )
+    is_untyped = rows & (results.get("exists", UNSET) == UNSET)
+    if (replies[rows] == NIL).all():
+        log.require(is_untyped, "the event may be a put or a delete", "use {columns=change=...}")
+    fields = Maps({**results, "key": history.key})
+    is_put = results.get("exists", UNSET) == values.code(True)
+    fields.add("value", is_untyped | (is_put & (replies != NIL)), replies)
+    events, revisions = fields.encode(rows, values), results["version"]
+
+    has_prefix = log.mark_arguments("prefix")
+    owner = "watch id" if "stream" in arguments else "process"
+    log.guesses.append(
+        Guess("watches", f"one for each {owner} and {'prefix' if has_prefix[rows].all() else 'key'}")
+    )
+    arguments.add("stream", rows & ~log.mark_arguments("stream"), 0)
+    selections, keys = arguments.encode(rows, values), np.where(has_prefix, NIL, history.key)
+    responses: dict[int, list[Any]] = {}  # by the row of the last event
+    last_rows: dict[tuple[int, int, int], int] = {}
+    for row in np.flatnonzero(rows).tolist():
+        watch = (history.process[row], selections[row], keys[row])
+        last, last_rows[watch] = last_rows.get(watch), row
+        responses[row] = []
+        if last is not None and revisions[last] == revisions[row]:
+            responses[row] = responses.pop(last)
+            log.details.merged.append(last)
+        responses[row].append(values.value(int(events[row])))
+    events[list(responses)] = list(map(values.code, responses.values()))
+    for name in results:
+        results.add(name, rows, UNSET)
+    results.add("events", rows, events)

@@ -1,0 +1,193 @@
+"""Read what the calls ask for: values, conditions, times to live, leases and selections.
+
+A function that takes a column raises HistoryError, before it changes the log, if the cells do not fit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+
+import numpy as np
+
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_identifier
+from dscheck.histories.formats.columns.fields import Field, combine
+from dscheck.histories.formats.columns.key_value.log import Log
+from dscheck.histories.formats.columns.key_value.names import COMMANDS, TTL_UNITS, simplify
+from dscheck.histories.formats.columns.mapping import list_words
+from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
+from dscheck.histories.formats.columns.status.meanings import BINARY, normalise_word
+from dscheck.histories.values import NIL, Codes
+
+CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
+LEASE_FUNCTIONS: Final = ("grant", "renew", "revoke")
+EXPIRING_COMMANDS: Final = {"setex": "s", "expire": "s", "psetex": "ms", "pexpire": "ms"}
+_MAX_TTL_SECONDS: Final = 10**9
+"""A larger number may be the time of expiry instead."""
+
+
+def parse_flag(cell: Any) -> bool:
+    if (word := normalise_word(cell)) not in BINARY:
+        raise ValueError(f"{word[:40]!r} is neither true nor false")
+    return BINARY[word]
+
+
+def parse_count(cell: Any) -> int:
+    if not (word := normalise_word(cell)).isdecimal():
+        raise ValueError(f"{word[:40]!r} is not a whole number")
+    return int(word)
+
+
+def parse_tag(cell: Any) -> Any:
+    """Parse a version. An ETag is the same with and without its quotes."""
+    text = str(cell).strip().removesuffix(".0")
+    if text.startswith(("W/", "[", "{")) or "," in text or text.lower() in ("true", "false", "-1"):
+        raise ValueError(f"{text[:40]!r} is not one version or strong ETag")
+    return parse_identifier(text.strip('"'))
+
+
+def read_values(log: Log) -> None:
+    history, arguments = log.history, log.details.arguments
+    old, new = history.argument.copy(), history.argument.copy()
+    for row in np.flatnonzero(history.calls("cas")).tolist():
+        pair = history.values.value(int(history.argument[row]))
+        if not isinstance(pair, tuple) or len(pair) != 2:
+            raise HistoryError("the argument of cas is not [old, new]", line=int(history.line[row]))
+        old[row], new[row] = map(history.values.code, pair)
+    log.require(history.calls("put", "cas") & (new == NIL), "the write has no value")
+    arguments.add("value", history.calls("put", "cas"), new)
+    arguments.add("if_value", history.calls("cas"), old)
+
+
+def read_flag(log: Log, column: Field, role: str) -> None:
+    """Read a column such as `nx`, whose cells are Booleans or repeat its name."""
+    column = log.align(column, role, "put", "delete")
+    flags = log.encode(column, lambda cell: simplify(cell) == simplify(column.header) or parse_flag(cell))
+    if (rows := flags == log.history.values.code(True)).any():
+        log.details.arguments.add(role, rows, flags)
+        log.use(column, role)
+
+
+def read_if_value(log: Log, column: Field, role: str) -> None:
+    column = log.align(column, role, "put", "delete")
+    if "value" not in column.names and not log.is_named(role):
+        may_be_version = bool(log.candidates.keys() & {"version", "mod_revision", "revision"})
+        log.require(column.filled & may_be_version, f"{column.header} may be a value or a version")
+    codes = encode_stored_values(log, column, role)
+    is_cas = log.mark_commands(*COMMANDS["cas"].split()) & ~log.mark_arguments(*CONDITIONS)
+    log.details.arguments.add(role, (codes != NIL) | is_cas, codes)
+    log.use(column, role)
+
+
+def encode_stored_values(log: Log, column: Field, role: str) -> Codes:
+    """Encode a column in which at least half of the cells are values that were written or read."""
+    history = log.history
+    codes = log.table.syntax.encode(column, "result", history.values)
+    is_foreign = (codes != NIL) & ~np.isin(codes, [history.argument, history.result])
+    if not log.is_named(role):
+        is_placeholder = column.words.map(("0", "-1", "false").__contains__, np.bool_)
+        is_mostly_foreign = 2 * is_foreign.sum() > (codes != NIL).sum()
+        log.require(is_foreign & (is_placeholder | is_mostly_foreign), f"{column.header} is no stored value")
+    return codes
+
+
+def read_ttl(log: Log, column: Field, role: str) -> None:
+    column = log.align(column, role, "put", "cas", "expire", "grant", "renew")
+    if log.history.invoke_time is None or log.table.units.defaulted:
+        fix = "give it, as in {columns=invoked=start:ms,returned=end:ms}"
+        raise HistoryError(f"{column.header} needs times with a unit", fix=fix)
+    unit = log.table.roles.units.get(role) if log.is_named(role) else None
+    unit = unit or TTL_UNITS.get("".join(list_words(column.header)[-1:]))
+    units = log.commands.recode(lambda command: unit or EXPIRING_COMMANDS.get(command))
+    pairs = combine(lambda cell, unit: (cell, unit) if cell else None, column.cells.recode(_to_text), units)
+    try:
+        codes = log.encode(column.with_cells(pairs), lambda pair: _parse_seconds(*pair))
+    except HistoryError as error:
+        error.fix = f"if it is a duration, give the unit, as in {{columns=ttl={column.header}:s}}"
+        raise
+    log.require((codes != NIL) & log.mark_arguments(role), "the row has two times to live")
+    log.details.arguments.add(role, codes != NIL, codes)
+    log.use(column, role, f"in {unit}" if unit else "in the unit of its cell or command")
+
+
+def _to_text(cell: Any) -> str:
+    return "" if is_empty(cell) else normalise_word(cell)
+
+
+def _parse_seconds(text: str, unit: str | None) -> float | None:
+    """Parse a time to live; None if there is no expiry."""
+    if text in ("0", "-1", "false"):
+        return None
+    durations, own_unit = rewrite_durations([text, f"{text}{unit}"])
+    if not durations:
+        raise ValueError(f"{text[:40]!r} is not a duration with a unit")
+    seconds = int(next(iter(durations.values()))) * UNITS[own_unit] / UNITS["s"]
+    if seconds >= _MAX_TTL_SECONDS:
+        raise ValueError(f"{text[:40]} may be the time of expiry")
+    return (int(seconds) if seconds.is_integer() else seconds) or None
+
+
+def choose_tolerance(log: Log) -> None:
+    """Narrow the default tolerance of 1 second if it would let a short-lived key vanish at once."""
+    if "ttl" not in log.details.arguments:
+        return
+    codes = np.unique(log.details.arguments["ttl"][log.mark_arguments("ttl")])
+    shortest = min(map(log.history.values.value, codes.tolist()))
+    tick = max(map(log.table.resolution, log.table.headers("time", "invoked", "returned"))) / UNITS["s"]
+    if (tolerance := max(round(shortest / 10, 9), tick)) < 1:
+        log.details.options |= {"tolerance": tolerance, "late": 1}
+
+
+def read_lease(log: Log, column: Field, role: str) -> None:
+    column = log.align(column, role, "put", "cas", *LEASE_FUNCTIONS)
+    if "grant" not in log.history.functions and not log.is_named(role):
+        raise HistoryError(f"no row grants a lease, so {column.header} may be a duration")
+    codes = log.encode(column, parse_tag)
+    log.details.arguments.add(role, (codes != NIL) & (codes != 0), codes)
+    log.use(column, role)
+
+
+def _read_argument(
+    name: str, functions: tuple[str, ...], parse: Callable[[Any], Any], log: Log, column: Field, role: str
+) -> None:
+    codes = log.encode(log.align(column, role, *functions), parse)
+    if (codes != NIL).any():
+        log.details.arguments.add(name, codes != NIL, codes)
+        log.use(column, role)
+
+
+read_prefix: Final = partial(_read_argument, "prefix", ("list", "watch", "delete_prefix"), str)
+read_limit: Final = partial(_read_argument, "limit", ("list",), parse_count)
+read_stream: Final = partial(_read_argument, "stream", ("watch",), parse_identifier)
+read_from_revision: Final = partial(
+    _read_argument, "from", ("watch",), lambda cell: parse_count(cell) or None
+)
+
+
+def check_requests(log: Log) -> None:
+    """Raise HistoryError if a call lacks something that its command needs, or has more than was read."""
+    history, has = log.history, log.mark_arguments
+    fix = "name its column, as in {columns=ttl=...:s}"
+    log.require(
+        log.mark_commands(*EXPIRING_COMMANDS, "grant", "leasegrant") & ~has("ttl"),
+        "the row has no time to live",
+        fix,
+    )
+    fix = "name its column: {columns=if_value=...} or {columns=if_match=...}"
+    is_cas = log.mark_commands(*COMMANDS["cas"].split())
+    log.require(is_cas & ~has(*CONDITIONS), "cas has no condition", fix)
+    fix = "name its column: {columns=lease=...}"
+    log.require(log.mark_ok(*LEASE_FUNCTIONS) & ~has("lease"), "the row has no lease", fix)
+    log.require(history.calls("put", "cas") & has("ttl") & has("lease"), "the write has a ttl and a lease")
+    has_key, key = history.key != NIL, log.table.roles.header("key")
+    fix = f"if it is a prefix, use {{columns=key={key},prefix={key}}}"
+    log.require(history.calls("list") & has_key & ~has("prefix"), "the listing has a key", fix)
+    is_keyless = history.calls("list", *LEASE_FUNCTIONS) | (history.calls("delete_prefix") & has("prefix"))
+    log.require(~has_key & ~is_keyless, "the row has no key")
+    log.require(has_key & history.calls(*LEASE_FUNCTIONS), "the call on a lease has a key")
+    if log.table.has("argument"):
+        log.require(
+            ~history.calls("put", "cas") & (history.argument != NIL), "the argument is not understood"
+        )

@@ -1,0 +1,132 @@
+"""Turn plain operations and their `Details` into the operations of a `versioned-kv`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from dscheck.histories.history import OK, History, Suspect, renumber_positions, select_rows
+from dscheck.histories.sources.column import Mask
+from dscheck.histories.unused_columns.ties import fail_operations, forget_outcomes
+from dscheck.histories.values import NIL, Codes, Values
+
+UNSET: Final = NIL + 1
+"""In place of a code: the field is left out."""
+_RENAMED: Final = {"head": "get", "cas": "put", "list": "range", "delete_prefix": "delete"}
+_OF_SEVERAL_KEYS: Final = ("list", "watch", "delete_prefix")
+
+
+class Maps(dict[str, Codes]):
+    """A map for each operation, stored as a column of codes for each field."""
+
+    def add(self, name: str, rows: Mask, codes: Codes | int) -> None:
+        """Set a field in some of the maps."""
+        if rows.any():
+            self[name] = np.where(rows, codes, self.get(name, UNSET))
+
+    def encode(self, rows: Mask, values: Values) -> Codes:
+        """Return the code of each map in `rows`; NIL for the others, and for those without fields."""
+        names = list(self)
+        shapes = np.zeros(len(rows), np.int64)  # a bit for each field that the map has
+        for bit, name in enumerate(names):
+            shapes[rows & (self[name] != UNSET)] |= 1 << bit
+        codes = np.full(len(rows), NIL)
+        for shape in np.unique(shapes[shapes != 0]).tolist():
+            alike = shapes == shape
+            fields = {name: self[name][alike] for bit, name in enumerate(names) if shape >> bit & 1}
+            codes[alike] = values.code_maps(fields)
+        return codes
+
+
+class Uncertainty(NamedTuple):
+    """A field of some operations that may not mean what it seems to. A violation must not depend on it."""
+
+    name: str
+    rows: Mask
+    cause: str
+    remedy: str
+
+
+@dataclass
+class Details:
+    """What a table says about each operation, besides its key, its outcome and the value that a get read."""
+
+    arguments: Maps = field(default_factory=Maps)
+    results: Maps = field(default_factory=Maps)
+    uncertainties: list[Uncertainty] = field(default_factory=list)
+    merged: list[int] = field(default_factory=list)
+    """The watch events that are a part of a later row's response."""
+    options: dict[str, Any] = field(default_factory=dict)
+    """The options of the data type."""
+
+
+def translate(plain: History, details: Details) -> History:
+    """Translate a history, with its other readings and those of its suspects."""
+    readings = plain.other_readings
+    if readings and not any(_breaks_ranges(plain, other) for other in readings.histories):
+        readings = replace(readings, histories=tuple(_translate(one, details) for one in readings.histories))
+    else:
+        readings = None
+    suspects = []
+    if uncertain := details.uncertainties:
+        cause = " or ".join(one.cause for one in uncertain)
+        suspects.append(
+            Suspect(cause, uncertain[0].remedy, None, partial(_translate_certain, plain, details))
+        )
+    for suspect in plain.suspects:
+        reading = suspect.reading and partial(_translate_suspected, plain, suspect.reading, details)
+        suspects.append(replace(suspect, reading=reading))
+    return replace(_translate(plain, details), other_readings=readings, suspects=tuple(suspects))
+
+
+def _breaks_ranges(plain: History, other: History) -> bool:
+    """Return whether the other reading renames keys, so that they no longer match prefixes and listings."""
+    return bool(plain.calls(*_OF_SEVERAL_KEYS).any()) and not np.array_equal(plain.key, other.key)
+
+
+def _translate_suspected(plain: History, read: Callable[[], History], details: Details) -> History:
+    other = read()
+    if _breaks_ranges(plain, other):
+        functions = plain.functions if "delete_prefix" in plain.functions else _OF_SEVERAL_KEYS
+        other = fail_operations(plain.calls(*functions), other)
+    return _translate_certain(other, details)
+
+
+def _translate_certain(plain: History, details: Details) -> History:
+    arguments, results = Maps(details.arguments), Maps(details.results)
+    for uncertain in details.uncertainties:
+        if uncertain.name in ("succeeded", "if_absent"):
+            plain = forget_outcomes(uncertain.rows, plain)
+        arguments.add(uncertain.name, uncertain.rows, UNSET)
+        results.add(uncertain.name, uncertain.rows, UNSET)
+    return _translate(plain, replace(details, arguments=arguments, results=results))
+
+
+def _translate(plain: History, details: Details) -> History:
+    values, results = plain.values, Maps(details.results)
+    # these results depend on the reading of ambiguous statuses
+    false = values.code(False)
+    results.add("value", plain.calls("get") & (results.get("exists", UNSET) == UNSET), plain.result)
+    is_negative = (plain.result == false) & (results.get("succeeded", UNSET) == UNSET)
+    results.add("succeeded", plain.calls("cas") & is_negative, false)
+    names = [_RENAMED.get(name, name) for name in plain.functions]
+    functions = tuple(dict.fromkeys(names))
+    result = results.encode(plain.outcome == OK, values)
+    history = replace(
+        plain,
+        functions=functions,
+        function=np.array(list(map(functions.index, names)), np.uint16)[plain.function],
+        key=np.where(details.arguments.get("prefix", UNSET) == UNSET, plain.key, NIL),
+        argument=details.arguments.encode(np.ones(len(plain), np.bool_), values),
+        result=np.where(plain.calls("delete") & is_negative & (result == NIL), false, result),
+        hints={**plain.hints, "datatype": "versioned-kv", **details.options},
+        other_readings=None,
+        suspects=(),
+    )
+    if not details.merged:
+        return history
+    return renumber_positions(select_rows(history, np.delete(np.arange(len(plain)), details.merged)))

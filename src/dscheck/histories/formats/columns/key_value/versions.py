@@ -1,0 +1,264 @@
+"""Read versions and the conditions on them.
+
+A column `version` may be that of the application, and a `revision` that of the entry or of the store. So
+unless the user names a column, its cells must show what it is. Most of them suffice: the others may be bugs.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Guess, Omission
+from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.fields import Field, Rows
+from dscheck.histories.formats.columns.key_value.log import Log
+from dscheck.histories.formats.columns.key_value.names import simplify
+from dscheck.histories.formats.columns.key_value.requests import parse_count, parse_tag
+from dscheck.histories.formats.columns.key_value.translation import UNSET
+from dscheck.histories.history import FAIL, History
+from dscheck.histories.sources.column import Mask
+from dscheck.histories.values import COMPOUND, NIL, Codes
+
+_MOST: Final = 0.75
+_READS: Final = ("get", "head", "watch")
+
+
+def read_if_match(log: Log, column: Field, role: str) -> None:
+    code, arguments = log.history.values.code, log.details.arguments
+    tags = log.encode(log.align(column, role, "put", "delete"), parse_tag)
+    is_any, is_zero = tags == code("*"), tags == 0
+    if not log.is_named(role):  # if reads have a 0 too, it may stand for no condition
+        is_default = column.filled[log.calls] & log.history.calls(*_READS) & is_zero.any()
+        log.require(is_default, f"0 in {column.header} may be no condition")
+    arguments.add("if_present", is_any, code(True))
+    arguments.add("if_version", (tags != NIL) & ~is_any, tags)
+    log.use(column, role)
+
+
+def read_if_none_match(log: Log, column: Field, role: str) -> None:
+    history, code = log.history, log.history.values.code
+    tags = log.encode(log.align(column, role, "put", "get", "head"), parse_tag)
+    is_any, is_put = tags == code("*"), history.calls("put")
+    log.require(is_put & (tags != NIL) & ~is_any, f"{column.header} of a write is not *")
+    log.details.arguments.add("if_absent", is_put & is_any, code(True))
+    is_unchanged = ~is_put & (tags != NIL) & log.mark_statuses(r"^304\b|not.?modified")
+    log.answer(is_unchanged, "the key has that version")
+    log.details.results.add("exists", is_unchanged, code(True))
+    log.details.results.add("version", is_unchanged & ~is_any, tags)
+    log.use(column, role)
+
+
+def resolve_version_zero(log: Log) -> None:
+    """Read the expected version 0 as "if absent", unless entries have that version, as in ZooKeeper."""
+    arguments, versions = log.details.arguments, log.details.results.get("version")
+    if "if_version" not in arguments or (versions is not None and (versions == 0).any()):
+        return
+    is_zero = arguments["if_version"] == 0
+    if is_zero.any():
+        arguments.add("if_version", is_zero, UNSET)
+        arguments.add("if_absent", is_zero, log.history.values.code(True))
+        log.guesses.append(Guess("expected version 0", "if absent"))
+        column = log.candidates["if_match"][0]
+        if not log.is_named("if_match") and not column.names & {"revision", "generation"}:
+            remedy = f"if it does, use {format_option('columns', f'if_match={column.header}')}"
+            log.suspect("if_absent", is_zero, f"0 in {column.header}, which may not mean absent", remedy)
+
+
+def read_version(log: Log, column: Field, role: str) -> None:
+    """Read a column with the role `version`, `mod_revision` or `revision`."""
+    column = log.align(column, role, *log.history.functions)
+    is_etag = simplify(column.header).endswith("etag")
+    codes = log.encode(column, parse_tag if role == "version" else parse_count)
+    has_revisions = "versions" in log.details.options
+    if role == "version" and log.has_versions:
+        raise HistoryError(f"{column.header} is a second column of versions", fix="name only one")
+    if role == "revision" and (log.is_named(role) or has_revisions):
+        _add_store_revisions(log, column, codes)
+    elif log.is_named(role):
+        _add_entry_versions(log, column, codes, role)
+    elif role == "revision" and _has_unwritten_versions(log, codes):
+        rises = _measure_rises(log.history, codes, log.mark_ok("get", "put", "cas") & (codes > 0), by=0)
+        if rises < _MOST or not _is_store_wide(log, codes):
+            raise _ask(column)
+        _add_store_revisions(log, column, codes)
+    elif not _fits_entries(log, codes, is_evident=is_etag or role == "mod_revision"):
+        raise _ask(column)
+    elif role == "mod_revision" or (
+        role == "revision" and "watch" in log.history.functions and _is_store_wide(log, codes)
+    ):
+        _add_entry_versions(log, column, codes, "mod_revision")
+    else:
+        _add_entry_versions(log, column, codes, "version")
+        if not is_etag:
+            log.omissions += _doubt_order(log, column, codes)
+
+
+def read_entry_number(log: Log, column: Field, role: str) -> None:
+    """Read etcd's `create_revision` or its count of writes."""
+    if "versions" not in log.details.options:
+        raise HistoryError(f"{column.header} needs revisions", fix="use {columns=mod_revision=...}")
+    codes = log.encode(log.align(column, role, *_READS), parse_count)
+    name = "created" if role == "create_revision" else role
+    log.details.results.add(name, log.mark_ok(*_READS) & (codes > 0), codes)
+    log.use(column, role)
+
+
+def _ask(column: Field) -> HistoryError:
+    fix = f"use {{columns=version={column.header}}}, or the role mod_revision or revision"
+    return HistoryError(f"{column.header} may not be the version of the key", fix=fix)
+
+
+def _add_store_revisions(log: Log, column: Field, codes: Codes) -> None:
+    is_event = log.history.calls("watch")
+    log.details.results.add("revision", (codes > 0) & ~is_event, codes)
+    if not log.has_versions:
+        log.details.results.add("version", (codes > 0) & is_event, codes)
+    log.details.options["versions"] = "revisions"
+    log.has_versions = True
+    log.use(column, "revision", "the store's revision after the call")
+
+
+def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> None:
+    is_given = codes != NIL
+    if role == "mod_revision" or not (codes[_mark_hits(log)] == 0).any():
+        is_given &= codes != 0
+    has_entry = _mark_writes(log) | _mark_hits(log) | log.history.calls("watch")
+    log.details.results.add("version", is_given & has_entry, codes)
+    unchecked = is_given & ~has_entry & log.mark_ok(*log.history.functions)
+    reason = f"{column.header} of a call that neither wrote nor found a value"
+    log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason, ignored=True))
+    if role == "mod_revision":
+        log.details.options["versions"] = "revisions"
+    log.has_versions = True
+    log.use(column, role, "that of the key's last write")
+
+
+def _mark_writes(log: Log) -> Mask:
+    refused = log.details.results.get("succeeded", UNSET) == log.history.values.code(False)
+    return log.mark_ok("put", "cas") & np.logical_not(refused)
+
+
+def _mark_hits(log: Log) -> Mask:
+    exists = log.details.results.get("exists", UNSET) == log.history.values.code(True)
+    hits: Mask = exists | (log.mark_ok("get") & (log.history.result != NIL))
+    return hits
+
+
+def _zip_rows(rows: Mask, *columns: Codes) -> list[tuple[int, ...]]:
+    return list(zip(*(column[rows].tolist() for column in columns), strict=True))
+
+
+def _get_values(log: Log) -> Codes:
+    """Return the value that each operation wrote or read."""
+    return np.where(log.history.calls("get"), log.history.result, log.details.arguments.get("value", UNSET))
+
+
+def _has_unwritten_versions(log: Log, codes: Codes) -> bool:
+    """Return whether reads have versions that no write of their key explains, as with a store's revision."""
+    history, values, is_given = log.history, _get_values(log), (codes != NIL) & (codes != 0)
+    if (log.mark_ok("get", "head") & ~_mark_hits(log) & is_given).any():
+        return True
+    writes = history.calls("put", "cas") & (history.outcome != FAIL)
+    known = _mark_writes(log) & is_given
+    written = set(_zip_rows(known, history.key, codes))
+    seen = set(_zip_rows(_mark_hits(log) & is_given, history.key, values, codes))
+    unwritten = Counter((key, value) for key, value, version in seen if (key, version) not in written)
+    if not unwritten:
+        return False
+    # each write without a version explains one, and so does an initial value
+    unversioned = Counter(_zip_rows(writes & ~known, history.key, values))
+    initial = Counter(unwritten.keys() - _zip_rows(writes, history.key, values))
+    return bool(unwritten - unversioned - initial)
+
+
+def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
+    """Return whether writes change the cell, and reads and conditions repeat it.
+
+    Args:
+        is_evident: whether the header leaves no doubt, unless the cells contradict it.
+    """
+    history, values, is_given = log.history, _get_values(log), codes != NIL
+    writes, hits = _mark_writes(log) & is_given, _mark_hits(log) & is_given
+    entries = set(_zip_rows(writes, history.key, values, codes))
+    written = {(key, value) for key, value, _ in entries}
+    repeats = [one in entries for one in _zip_rows(hits, history.key, values, codes) if one[:2] in written]
+    if (expected := log.details.arguments.get("if_version")) is not None:
+        conditions = expected[_mark_writes(log) & (expected != UNSET) & (expected != 0)]
+        are_known = np.isin(conditions, codes)
+        if 2 * are_known.sum() < len(conditions):
+            return False
+        repeats += are_known.tolist()
+    repeats += np.isin(codes[log.mark_ok("watch")], codes[writes]).tolist()
+    if is_evident:
+        return 2 * sum(repeats) >= len(repeats)
+    if not repeats or sum(repeats) < _MOST * len(repeats) or _has_unwritten_versions(log, codes):
+        return False
+    if expected is not None:
+        return True
+    earlier, later = _pair_by_key(history, writes)
+    changes = (codes[earlier] != codes[later])[values[earlier] != values[later]]
+    of_clients = set(_zip_rows(is_given, history.process, codes))
+    is_of_client = log.table.has("process") and len(of_clients) == len(np.unique(history.process[is_given]))
+    if not len(changes):
+        return "watch" in history.functions
+    return bool(changes.mean() >= _MOST) and not is_of_client
+
+
+def _pair_by_key(history: History, rows: Mask) -> tuple[Rows, Rows]:
+    """Return each of these operations that has a successor on its key, and that successor."""
+    ordered = np.flatnonzero(rows)[np.argsort(history.key[rows], kind="stable")]
+    is_pair = history.key[ordered[:-1]] == history.key[ordered[1:]]
+    return ordered[:-1][is_pair], ordered[1:][is_pair]
+
+
+def _measure_rises(history: History, numbers: Codes, rows: Mask, *, by: int) -> float:
+    """Return the share of these operations whose number is at least `by` above the last completed one's."""
+    ended = np.flatnonzero(rows)[np.argsort(history.returned[rows])]
+    last = np.searchsorted(history.returned[ended], history.invoked[rows]) - 1
+    rises = (numbers[rows] >= numbers[ended[last]] + by)[last >= 0]
+    return float(rises.mean()) if len(rises) else 1.0
+
+
+def _is_store_wide(log: Log, numbers: Codes) -> bool:
+    """Return whether the writes seem to share one counter, rather than have one for each key."""
+    writes = _mark_writes(log) & (numbers > 0)
+    counted_from_one = np.unique(log.history.key[writes & (numbers == 1)])
+    return len(counted_from_one) < 2 and _measure_rises(log.history, numbers, writes, by=1) >= _MOST
+
+
+def _doubt_order(log: Log, column: Field, numbers: Codes) -> Iterator[Omission]:
+    """Yield a doubt if a write repeats or lowers a number. A tag may do so, but a revision may not."""
+    history, values = log.history, _get_values(log)
+    writes = _mark_writes(log) & (numbers > 0) & (numbers < COMPOUND)
+    is_store_wide = _is_store_wide(log, numbers)
+    may_restart = history.calls("delete", "delete_prefix").any() or log.mark_arguments("ttl", "lease").any()
+    if may_restart and (numbers[writes] == 1).any():  # then only other keys' counters must always rise
+        deleted = history.key[history.calls("delete") | log.mark_arguments("ttl", "lease")]
+        writes &= ~np.isin(history.key, deleted)
+    counters = np.zeros_like(numbers) if is_store_wide else history.key
+    rows = np.flatnonzero(writes)
+    events = np.argsort(np.concatenate([history.invoked[rows], history.returned[rows]])).tolist()
+    calls = _zip_rows(writes, counters, numbers, history.key, values, history.line)
+    highest: dict[int, int] = {}
+    owners: dict[tuple[int, int], tuple[int, int]] = {}
+    for event in events:
+        counter, number, key, value, line = calls[event % len(calls)]
+        if event >= len(calls):
+            highest[counter] = max(number, highest.get(counter, 0))
+        elif number < highest.get(counter, 0) or owners.setdefault((counter, number), (key, value)) != (
+            key,
+            value,
+        ):
+            rising, opaque = (
+                format_option("columns", f"{role}={column.header}") for role in ("mod_revision", "version")
+            )
+            remedy = f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
+            reason = f"it does not rise on line {line:,}"
+            yield Omission(f"the order of column {column.header}", 1, reason, remedy, may_hide_violation=True)
+            return
