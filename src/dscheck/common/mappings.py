@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import os
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from pathlib import Path
 from typing import Any, Final, TypeVar, overload
 
@@ -94,6 +94,8 @@ class MappingOptions:
     duration_unit: str | None = None
     ignore: tuple[str, ...] = ()
     unanswered: tuple[str, ...] = ()
+    hints: dict[str, Any] = field(default_factory=dict)
+    """The data type and its options."""
 
 
 @overload
@@ -108,6 +110,10 @@ def mapping(
     duration_unit: str | None = None,
     ignore: Iterable[str] = (),
     unanswered: Iterable[str] = (),
+    datatype: str | None = None,
+    versions: str | None = None,
+    tolerance: float | None = None,
+    late: float | None = None,
 ) -> Callable[[F], F]: ...
 def mapping(
     function: Any = None,
@@ -120,6 +126,10 @@ def mapping(
     duration_unit: str | None = None,
     ignore: Iterable[str] = (),
     unanswered: Iterable[str] = (),
+    datatype: str | None = None,
+    versions: str | None = None,
+    tolerance: float | None = None,
+    late: float | None = None,
 ) -> Any:
     """Mark the function that maps a record of a log to its meaning.
 
@@ -142,12 +152,19 @@ def mapping(
         duration_unit: For `verify`: the unit of durations that are numbers.
         ignore: For `verify`: the fields that do not affect the verdict.
         unanswered: For `verify`: questions about the log. While there are any, the verdict is undecided.
+        datatype: For `verify`: the name of a built-in data type. By default it is detected.
+        versions: For a `versioned-kv`: "tags", "reusable", "revisions" or "consecutive".
+        tolerance: For a `versioned-kv`: the seconds by which a key may expire early.
+        late: For a `versioned-kv`: the seconds by which a key may expire late.
     """
     for name, unit in (("time_unit", time_unit), ("duration_unit", duration_unit)):
         if unit not in (None, *TIME_UNITS):
             raise DscheckError(f"{name}={unit!r} is not a unit; use one of {', '.join(TIME_UNITS)}")
     if not isinstance(records, str | None):
         raise DscheckError(f'records={records!r} is not a path; write one such as "hits.hits"')
+    if datatype != "versioned-kv" and (versions, tolerance, late) != (None, None, None):
+        raise DscheckError('versions=, tolerance= and late= need datatype="versioned-kv"')
+    hints = {"datatype": datatype, "versions": versions, "tolerance": tolerance, "late": late}
     options = MappingOptions(
         _as_tuple(hidden),
         complete_sends,
@@ -156,6 +173,7 @@ def mapping(
         duration_unit,
         _as_tuple(ignore),
         _as_tuple(unanswered),
+        {name: value for name, value in hints.items() if value is not None},
     )
 
     def mark(marked: F) -> F:

@@ -12,8 +12,10 @@ from typing import Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.cluster import Cluster
+from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible, reraise_interrupt
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
+from dscheck.common.option_names import format_option
 from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
@@ -49,7 +51,7 @@ from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.vocabulary import use_own_functions
-from dscheck.specifications.catalogue import by_name, canonical, is_own
+from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical, is_own
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
@@ -155,16 +157,20 @@ def run(
 
 def _choose_reading(history: History, request: Request) -> History:
     """Return the input as a `versioned-kv`, if it has such a reading and the request allows that type."""
-    if history.versioned is None:
-        return history
     model = request.model
+    name = canonical(model.name if isinstance(model, Specification) else str(model).partition(":")[0])
+    if history.versioned is None:
+        is_other_type = name in SPECIFICATIONS and name != "versioned-kv" and not is_own(model)
+        if is_other_type and history.metadata.datatype == "versioned-kv":
+            problem = f"{history.name} is a versioned-kv, whose arguments and results {name} would misread"
+            raise DscheckError(f"{problem}: leave {format_option('model')} out")
+        return history
     if model is None:
         initial = history.metadata.initial if request.initial is None else request.initial
         is_linearizability = all(resolve(level)[0] == "linearizable" for level in request.consistency)
         is_wanted = is_linearizability and initial in (None, UNKNOWN_INITIAL)
     else:
-        name = model.name if isinstance(model, Specification) else str(model).partition(":")[0]
-        is_wanted = canonical(name) == "versioned-kv"
+        is_wanted = name == "versioned-kv"
     return history.versioned() if is_wanted else replace(history, versioned=None)
 
 

@@ -17,9 +17,8 @@ from dscheck.histories.values import NIL, Codes, Values
 NODE_FAILURES: Final = "node_failures"
 """The hint that lists each `NodeFailure` of a recorded run."""
 
-
 NOT_VERSIONED: Final = "not read as a versioned-kv"
-"""The start of the warning that says why a table with the columns or commands of a store lacks that reading."""
+"""The start of the warning that says why the table of a store has no `History.versioned`."""
 
 
 class NodeFailure(NamedTuple):

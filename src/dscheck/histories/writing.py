@@ -161,6 +161,8 @@ def list_losses(before: History, after: History) -> list[str]:
     lost += pair.diff_transactions()
     if any(before.hints.get(name) != after.hints.get(name) for name in ("initial", "partial")):
         lost.append("the initial values of the registers")
+    if before.metadata.datatype == "versioned-kv" != after.metadata.datatype:
+        lost.append("the data type and its options")
     if before.events and not after.events:
         lost.append("the faults")
     return lost

@@ -20,6 +20,8 @@ from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
 from dscheck.histories.capture.options import mark_excused
 from dscheck.histories.history import SCAN, Suspect, select_rows
+from dscheck.histories.values import NIL
+from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 EXCUSED: Final = "the apparent violation may be due to"
 Check = Callable[[Interpretation], Iterable[LevelResult]]
@@ -96,9 +98,19 @@ def _without_excused(state: Interpretation, suspects: Sequence[Suspect]) -> Inte
         micro = history.micro.select(~(np.isin(history.micro.key, keys) | is_scan))
         excused = np.where(np.diff(history.micro.offsets) > 0, np.diff(micro.offsets) == 0, excused)
         state = state.change(lambda one: replace(one, micro=micro))
-    elif not state.decisions.is_keyed:
+    elif not _has_independent_keys(state):
         return None
     return None if excused.all() else state.without(excused)
+
+
+def _has_independent_keys(state: Interpretation) -> bool:
+    """Return whether a correct history stays correct without the operations on some keys."""
+    specification = state.decisions.specification
+    if isinstance(specification, VersionedKeyValue):
+        history = state.recorded
+        is_on_one_key = history.calls("get", "put", "cas", "delete", "expire") & (history.key != NIL)
+        return specification.versions != "consecutive" and bool(is_on_one_key.all())
+    return state.decisions.is_keyed
 
 
 def _name_cause(state: Interpretation, suspects: Sequence[Suspect], result: LevelResult) -> str:

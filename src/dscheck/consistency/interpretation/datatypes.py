@@ -16,7 +16,7 @@ from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import MICRO_KINDS, OK, History
+from dscheck.histories.history import MICRO_KINDS, NOT_VERSIONED, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
 from dscheck.specifications.meanings import match_functions
@@ -100,6 +100,8 @@ def _detect_name(history: History) -> str:
         return _disambiguate(history, name, used)
     if is_versioned_kv(history, used):
         return "versioned-kv"
+    if reasons := [text for text in history.hints.get("warnings", ()) if text.startswith(NOT_VERSIONED)]:
+        raise DscheckError(f"no data type is recognised. {history.name} is {reasons[0]}")
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
         f"{history.name} has the functions {shorten_input(found)}: no data type is "

@@ -48,6 +48,7 @@ from dscheck.histories.sources.locations import (
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.validation import validate
+from dscheck.specifications.catalogue import SPECIFICATIONS
 
 Sources = Mapping[Path, Path | Sequence[Any]]
 """The file or the records of each log, by its name."""
@@ -144,6 +145,8 @@ def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOpti
     """
     function = mapping if callable(mapping) else load_mapping(mapping)
     options = get_options(function) or MappingOptions()
+    if (datatype := options.hints.get("datatype")) not in (None, *SPECIFICATIONS):
+        raise DscheckError(f"datatype={datatype!r} in the mapping is not one of {', '.join(SPECIFICATIONS)}")
     read_options = read_options._replace(records=options.records, for_history=True)
     logs = [RecordReader(str(path), source, read_options) for path, source in sources.items()]
     paths = list(sources)
@@ -307,14 +310,14 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         item_lines = _find_first_steps(columns, lines, item_lines)
     known_units = {role: unit for role, unit in units.items() if unit and role in columns}
     try:
-        history = read_exact_table(name, FORMAT, columns, lines, known_units)
+        history = read_exact_table(name, FORMAT, columns, lines, known_units, options.hints.get("datatype"))
     except HistoryError as error:
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
         raise
     if not is_timed:
         history = _without_times(history)
-    return history, item_lines
+    return replace(history, hints={**history.hints, **options.hints}), item_lines
 
 
 def _drop_table_advice(fix: str) -> str | None:

@@ -31,7 +31,11 @@ from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema, rename_functions
-from dscheck.histories.formats.columns.key_value.recognition import needs_versioned, recognise
+from dscheck.histories.formats.columns.key_value.recognition import (
+    needs_versioned,
+    recognise,
+    separate_watches,
+)
 from dscheck.histories.formats.columns.key_value.translation import translate
 from dscheck.histories.formats.columns.mapping import (
     STORE_ROLES,
@@ -76,7 +80,7 @@ def read_table(table: Table) -> History:
     filtered, dropped = table.filter_operations()
     filtered = rename_functions(filtered)
     versioned, failure = None, None
-    if not (table.is_exact or table.is_written_by_dscheck or has_own_functions.get()):
+    if not (table.is_written_by_dscheck or has_own_functions.get()):
         try:
             versioned = _read_versioned(table, filtered, dropped)
         except HistoryError as error:
@@ -130,6 +134,7 @@ def read_exact_table(
     columns: Mapping[str, Sequence[Any]],
     lines: Sequence[int],
     units: Mapping[str, str],
+    datatype: str | None = None,
 ) -> History:
     """Build a history from columns keyed by role, whose values, keys and processes are Python values.
 
@@ -139,7 +144,19 @@ def read_exact_table(
     named = {role: role for role in columns}
     roles = Roles(list(columns), {role: at for at, role in enumerate(columns)}, dict(units), {}, named)
     cells = list(map(Column.of, columns.values()))
-    return read_table(Table(name, format, cells, lines, roles, named, is_exact=True))
+    table = rename_functions(Table(name, format, cells, lines, roles, named, is_exact=True))
+    schema = infer_schema(table)
+    parsed = parse_cells(schema)
+    if datatype == "versioned-kv" and schema.table.units.defaulted and _has_argument_field(table, "ttl"):
+        raise HistoryError("a ttl needs times with a unit", fix='give it, as in @mapping(time_unit="ms")')
+    if "watch" in table.calls.names and _has_argument_field(table, "stream"):
+        schema, parsed = separate_watches(schema, parsed)
+    return _read_cells(table, 0, schema, parsed)
+
+
+def _has_argument_field(table: Table, name: str) -> bool:
+    arguments = table.argument_field.cells.distinct if table.argument_field else ()
+    return any(isinstance(argument, dict) and argument.get(name) is not None for argument in arguments)
 
 
 def _find_result_column(schema: Schema) -> str:

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.mapping import STORE_ROLES, list_words
+from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.formats.columns.table import Table
 
 COMMANDS: Final = {
@@ -32,8 +33,8 @@ TTL_UNITS: Final = {
     "ns": "ns",
 }
 """The unit that the last word of a header implies."""
-REPLY_ROLES: Final = frozenset(
-    ["version", "mod_revision", "create_revision", "writes", "revision", "previous", "count", "keys", "more", "change"]
+REPLY_ROLES: Final = split_words(
+    "version mod_revision create_revision writes revision previous count keys more change"
 )
 
 _ROLES: Final = {name: role for role, names in STORE_ROLES.items() for name in names.split()}

@@ -24,7 +24,7 @@ from dscheck.histories.formats.columns.rows.events import read_event_rows
 from dscheck.histories.formats.columns.rows.operations import build_history, read_operation_rows
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
 from dscheck.histories.formats.columns.status.meanings import Status
-from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver
+from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NEVER
 from dscheck.histories.sources.column import Column
@@ -105,7 +105,7 @@ def recognise(table: Table) -> Recognised | None:
     schema = infer_schema(_with_plain_functions(table, commands, candidates))
     if schema.kind is RowKind.STEP:
         return None
-    schema, cells = _separate_watches(schema, parse_cells(schema))
+    schema, cells = separate_watches(schema, parse_cells(schema))
     log = _start_log(schema, cells, commands, candidates)
     if has_values:
         requests.read_values(log)
@@ -138,7 +138,7 @@ def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[st
     return table.with_cells({"function": functions}).without("ttl", *STORE_ROLES)
 
 
-def _separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
+def separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
     """Make each watch event an instant in a process of its own, since it may arrive during a call."""
     is_event = cells.functions.names.map("watch".__eq__, np.bool_)
     if not is_event.any() or schema.intervals is None or cells.process is None:
@@ -154,10 +154,10 @@ def _separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
 
 
 def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[str, list[Field]]) -> Log:
-    # unused columns make no outcome unknown here: the reading that ignores them needs the details too
+    # an operation needs its details if it is ok under any reading of the statuses
     cells = replace(cells, evidence=cells.evidence.recode(lambda one: one._replace(suspected=None)))
     read_rows = read_event_rows if schema.kind is RowKind.EVENT else read_operation_rows
-    operations = read_rows(schema, cells, OutcomeResolver())
+    operations = read_rows(schema, cells, OutcomeResolver(Reading.LITERAL))
     history, calls = build_history(schema, cells, operations)
     if not history.ordered_in_time:
         fix = "name their columns: {columns=invoked=...,returned=...}"

@@ -22,7 +22,7 @@ from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
 from dscheck.histories.formats.columns.status.meanings import Status, normalise_word
 from dscheck.histories.history import FAIL, OK
 from dscheck.histories.sources.column import Column, Mask
-from dscheck.histories.values import ATOM, NIL, Codes
+from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
 _REFUSAL: Final = r"^412\b|precondition.?failed|conditional.?check.?failed|condition.?not.?met|^not.stored$"
 _HTTP_SUCCESS: Final = r"^20[0146]$"
@@ -93,8 +93,13 @@ def read_refusals(log: Log) -> None:
 
 def read_existence(log: Log) -> None:
     """Read the replies to HEAD and EXISTS."""
-    is_missing = log.history.calls("head") & log.mark_meaning(Status.NOT_FOUND)
+    is_missing = log.history.calls("head") & log.mark_meaning(
+        Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND, Status.NEGATIVE
+    )
     log.answer(is_missing)
+    remedy = f"if they did, use {format_option('outcomes', 'STATUS=absent')}"
+    is_uncertain = is_missing & ~log.mark_meaning(Status.NOT_FOUND)
+    log.suspect("succeeded", is_uncertain, "unsuccessful reads that may have found nothing", remedy)
     is_missing |= _mark_replies(log, (False, 0))
     is_found = _mark_replies(log, (True, 1)) | (log.mark_statuses(_HTTP_SUCCESS) & (_get_replies(log) == NIL))
     rows = log.mark_ok("head") & (log.details.results.get("exists", UNSET) == UNSET)
@@ -124,7 +129,7 @@ def read_delete_results(log: Log) -> None:
         return
     is_single = log.history.calls("delete")
     counts = np.select([is_single & (replies == code(True)), replies == code(False)], [1, 0], replies)
-    most = np.where(is_single, 1, len(rows))
+    most = np.where(is_single, 1, COMPOUND - 1)
     log.require(rows & ((counts < 0) | (counts > most)), "the result of delete is not a count")
     log.details.results.add("count", rows, counts)
     rows &= ~log.mark_meaning(Status.NOT_FOUND)

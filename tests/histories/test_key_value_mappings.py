@@ -1,0 +1,79 @@
+"""A mapping can state each part of a `versioned-kv`."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Any
+
+import pytest
+
+from dscheck import DscheckError, Op, Verdict, mapping, verify
+
+Call = tuple[str, Any, Any]
+PUTS: list[Call] = [("put", {"key": "k", "value": value}, {"revision": value}) for value in (1, 2, 3)]
+LEASED: list[Call] = [
+    ("grant", {"lease": 7, "ttl": 60}, ...),
+    ("put", {"key": "k", "value": 1, "lease": 7}, ...),
+]
+KEY = {"key": "k"}
+EVENTS = [{"key": "k", "value": value, "version": value} for value in (1, 2, 3)]
+
+
+def check(calls: list[Call], time_unit: str | None = "s", **options: Any) -> Verdict:
+    @mapping(datatype="versioned-kv", time_unit=time_unit, **options)
+    def operation(record: Any) -> Op:
+        at = record["at"]
+        return Op(*calls[at], process="a", invoked=10 * at, returned=10 * at + 1)
+
+    return verify([{"at": at} for at in range(len(calls))], mapping=operation).verdict
+
+
+@pytest.mark.parametrize(
+    ("before", "function", "argument", "correct", "buggy"),
+    [
+        (PUTS, "get", {**KEY, "at": 2}, {"value": 2, "created": 1, "writes": 2}, 3),
+        (PUTS, "put", {**KEY, "value": 4, "if_version": 2, "ttl": None}, False, True),
+        (PUTS, "cas", {**KEY, "value": 4, "if_value": 3}, {"previous": 3}, {"previous": 2}),
+        (PUTS, "delete", {"prefix": ""}, 1, 0),
+        (PUTS, "range", {"start": "a", "limit": 5}, {"entries": ["k"], "more": False}, []),
+        (PUTS, "txn", {"if": [{**KEY, "version": 3}], "then": [{"f": "delete", **KEY}]}, True, False),
+        ([*PUTS, ("compact", {"at": 3}, ...)], "get", {**KEY, "at": 2}, {"error": "compacted"}, 2),
+        (PUTS, "watch", {**KEY, "from": 1}, EVENTS, EVENTS[1:]),
+        ([*PUTS, ("expire", {**KEY, "ttl": 2}, True)], "get", KEY, None, 3),
+        (LEASED, "renew", {"lease": 7}, True, False),
+        ([*LEASED, ("revoke", {"lease": 7}, True)], "get", KEY, None, 1),
+    ],
+)
+def test_each_function(before: list[Call], function: str, argument: Any, correct: Any, buggy: Any) -> None:
+    verdicts = [check([*before, (function, argument, result)]) for result in (correct, buggy)]
+    assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
+
+
+def test_options() -> None:
+    gap = [PUTS[0], PUTS[2], ("get", KEY, 3)]
+    assert (check(gap), check(gap, versions="consecutive")) == (Verdict.HOLDS, Verdict.VIOLATED)
+    outlived: list[Call] = [("put", {**KEY, "value": 1, "ttl": 2}, ...), ("get", KEY, 1)]
+    assert check(outlived) is Verdict.VIOLATED
+    assert check(outlived, tolerance=20) is check(outlived, late=inf) is Verdict.HOLDS
+
+
+def test_mistakes() -> None:
+    with pytest.raises(DscheckError, match="a ttl needs times with a unit"):
+        check(LEASED, time_unit=None)
+    with pytest.raises(DscheckError, match="need datatype="):
+        mapping(versions="tags")
+    with pytest.raises(DscheckError, match="datatype='etcd' in the mapping is not one of"):
+        verify([{}], mapping=mapping(datatype="etcd")(lambda record: Op("get")))
+
+
+def test_a_watch_stays_whole_if_it_overlaps_the_calls_of_its_client() -> None:
+    @mapping(datatype="versioned-kv")
+    def operations(record: Any) -> list[Op]:
+        at = record["at"]
+        received = 10 * at + (3 if at == 1 else 7)
+        return [
+            Op(*PUTS[at], process="a", invoked=10 * at, returned=10 * at + 5),
+            Op("watch", {**KEY, "stream": 1}, [EVENTS[at]], process="a", invoked=received, returned=received),
+        ]
+
+    assert verify([{"at": at} for at in range(3)], mapping=operations).verdict is Verdict.HOLDS
