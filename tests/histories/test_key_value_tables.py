@@ -207,4 +207,4 @@ def test_the_versioned_reading_follows_the_history(tmp_path: Path) -> None:
 
 def test_a_format_without_data_types_is_lossy(tmp_path: Path) -> None:
     history = read(write_table(tmp_path, "value,expected", "put,k,a, cas,k,b,a"))
-    assert "the data type and its options" in write(history, tmp_path / "out.csv", lossy=True)
+    assert "the data type and its options" in write(history, tmp_path / "out.edn", lossy=True)

@@ -132,7 +132,7 @@ def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> Non
     log.details.results.add("version", is_given & has_entry, codes)
     unchecked = is_given & ~has_entry & log.mark_ok(*log.history.functions)
     reason = f"{column.header} of a call that neither wrote nor found a value"
-    log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason, ignored=True))
+    log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason))
     if role == "mod_revision":
         log.details.options["versions"] = "revisions"
     log.has_versions = True
@@ -194,9 +194,9 @@ def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
         if 2 * are_known.sum() < len(conditions):
             return False
         repeats += are_known.tolist()
-    repeats += np.isin(codes[log.mark_ok("watch")], codes[writes]).tolist()
     if is_evident:
         return 2 * sum(repeats) >= len(repeats)
+    repeats += [True] * int(np.isin(codes[log.mark_ok("watch")], codes[writes]).sum())
     if not repeats or sum(repeats) < _MOST * len(repeats) or _has_unwritten_versions(log, codes):
         return False
     if expected is not None:
@@ -234,31 +234,43 @@ def _is_store_wide(log: Log, numbers: Codes) -> bool:
 
 def _doubt_order(log: Log, column: Field, numbers: Codes) -> Iterator[Omission]:
     """Yield a doubt if a write repeats or lowers a number. A tag may do so, but a revision may not."""
-    history, values = log.history, _get_values(log)
-    writes = _mark_writes(log) & (numbers > 0) & (numbers < COMPOUND)
-    is_store_wide = _is_store_wide(log, numbers)
-    may_restart = history.calls("delete", "delete_prefix").any() or log.mark_arguments("ttl", "lease").any()
-    if may_restart and (numbers[writes] == 1).any():  # then only other keys' counters must always rise
-        deleted = history.key[history.calls("delete") | log.mark_arguments("ttl", "lease")]
-        writes &= ~np.isin(history.key, deleted)
-    counters = np.zeros_like(numbers) if is_store_wide else history.key
-    rows = np.flatnonzero(writes)
-    events = np.argsort(np.concatenate([history.invoked[rows], history.returned[rows]])).tolist()
-    calls = _zip_rows(writes, counters, numbers, history.key, values, history.line)
+    history = log.history
+    is_number = (numbers > 0) & (numbers < COMPOUND)
+    if (numbers == 1).any():  # the counter of a key may restart after a deletion
+        may_vanish = history.calls("delete") | log.mark_arguments("ttl", "lease")
+        is_number &= ~np.isin(history.key, history.key[may_vanish]) & (
+            "delete_prefix" not in history.functions
+        )
+    writes = _mark_writes(log) & is_number
+    # a delete may report its own number, or that of the entry
+    invalid = _mark_falls(history, writes | (log.mark_ok("delete") & is_number), history.key, numbers)
+    counters = np.zeros_like(numbers) if _is_store_wide(log, numbers) else history.key
+    invalid |= _mark_falls(history, writes, counters, numbers)
+    owners: dict[tuple[int, ...], tuple[int, ...]] = {}
+    pairs = zip(
+        _zip_rows(writes, counters, numbers), _zip_rows(writes, history.key, _get_values(log)), strict=True
+    )
+    invalid[writes] |= np.array(
+        [owners.setdefault(number, write) != write for number, write in pairs], np.bool_
+    )
+    if invalid.any():
+        rising = format_option("columns", f"mod_revision={column.header}")
+        opaque = format_option("columns", f"version={column.header}")
+        remedy = f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
+        reason = f"it does not rise on line {history.line[invalid][0]:,}"
+        yield Omission(f"the order of column {column.header}", 1, reason, remedy, may_hide_violation=True)
+
+
+def _mark_falls(history: History, rows: Mask, counters: Codes, numbers: Codes) -> Mask:
+    """Mark those `rows` that began after one with the same counter and a higher number had returned."""
+    calls = _zip_rows(rows, np.arange(len(history)), counters, numbers)
+    falls = np.zeros(len(history), np.bool_)
     highest: dict[int, int] = {}
-    owners: dict[tuple[int, int], tuple[int, int]] = {}
-    for event in events:
-        counter, number, key, value, line = calls[event % len(calls)]
-        if event >= len(calls):
+    for event in np.argsort(np.concatenate([history.invoked[rows], history.returned[rows]])).tolist():
+        is_return, call = divmod(event, len(calls))
+        row, counter, number = calls[call]
+        if is_return:
             highest[counter] = max(number, highest.get(counter, 0))
-        elif number < highest.get(counter, 0) or owners.setdefault((counter, number), (key, value)) != (
-            key,
-            value,
-        ):
-            rising, opaque = (
-                format_option("columns", f"{role}={column.header}") for role in ("mod_revision", "version")
-            )
-            remedy = f"if it must rise with each write to the store, use {rising}; if not, use {opaque}"
-            reason = f"it does not rise on line {line:,}"
-            yield Omission(f"the order of column {column.header}", 1, reason, remedy, may_hide_violation=True)
-            return
+        elif number < highest.get(counter, 0):
+            falls[row] = True
+    return falls
