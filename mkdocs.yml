@@ -117,6 +117,7 @@ nav:
       - how-to/follow.md
       - how-to/histories.md
       - how-to/any-log.md
+      - how-to/key-value-stores.md
       - how-to/maelstrom.md
       - how-to/large-histories.md
       - how-to/record.md

@@ -39,9 +39,9 @@ def test_extra_column_is_no_misspelling(extra: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("header", "rows", "verdict"),
     [
-        ("ttl_ms", "a,put,k,1,5 b,get,k,,", UNDECIDED),
+        ("ttl_ms", "a,put,k,1,5 b,get,k,,", HOLDS),
         ("ttl", "a,put,k,1,5 b,get,k,,", UNDECIDED),
-        ("ttl", "a,put,k,1,5ms b,get,k,,", UNDECIDED),
+        ("ttl", "a,put,k,1,5ms b,get,k,,", HOLDS),
         ("expires_at", "a,put,k,1,1709632801 b,get,k,,", UNDECIDED),
         ("ttl_ms", "a,add,k,1,5 a,add,k,1, b,read,k,1,", UNDECIDED),
         ("ttl_ms", "a,put,k,1,5 b,get,k,1,", HOLDS),

@@ -134,7 +134,8 @@ def test_empty_status_beside_explicit_successes_is_ambiguous(
 def test_value_that_outlives_its_time_to_live_is_a_doubt(
     first: str, verdict: Verdict, tmp_path: Path
 ) -> None:
-    assert verify(write_sequence(tmp_path, "op,key,value,ttl_ms", f"{first} get,k,1,")).verdict is verdict
+    path = write_sequence(tmp_path, "op,key,value,ttl_ms", f"{first} get,k,1,")
+    assert verify(path, model="kv").verdict is verdict
 
 
 def test_argument_in_several_columns_needs_a_mapping(tmp_path: Path) -> None:
