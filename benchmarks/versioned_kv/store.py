@@ -30,7 +30,7 @@ class Store:
         self._lease_of: dict[str, int] = {}
         self._deadlines: dict[str | int, float] = {}
         """When each key or lease expires."""
-        self._last_lease = 0
+        self._last_lease = 1
         self._has_changed = False
 
     def apply(self, function: str, argument: Map, now: int) -> Map:

@@ -65,7 +65,8 @@ class Workload:
         self.keys = [f"app/{index // KEYS_PER_FOLDER}/k{index}" for index in range(settings.keys)]
         self._seen: dict[str, Map] = {}
         """The value and version of each key that a client last received."""
-        self._leases = [1]
+        self._leases = [2, 1]
+        """Clients ask for the id 1, and the store chooses ids from 2 on."""
         self._numbers = count(1)
         by_part = {
             "conditions": [self._conditional_write] * 4,
@@ -185,6 +186,6 @@ class Workload:
     def _use_lease(self, key: str) -> Request:
         lease = {"lease": self.random.choice(self._leases[-2:])}
         if self.random.random() < (0.15 if self.store.leases else 0.7):
-            return Request("grant", self.random.choice([lease, {}]) | self._draw_ttl())
+            return Request("grant", self.random.choice([{"lease": 1}, {}]) | self._draw_ttl())
         renewal = Request("renew", lease | self.random.choice([{}, {}, {"ttl": 3}]))
         return self.random.choice([self._put(key, **lease)] * 3 + [renewal, Request("revoke", lease)])

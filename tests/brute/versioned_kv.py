@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 Map = dict[str, Any]
 SECOND = 10**9
 OTHER = "(other)"
-"""A value or a lease that the history never mentions. As a tag, it is a new one each time."""
+"""A value that the history never mentions. As a tag, it is a new one each time."""
 RELATIONS = {"=": operator.eq, "!=": operator.ne, "<": operator.lt, ">": operator.gt}
 
 
@@ -415,7 +415,10 @@ class Search:
     def grant(self, store: Store, call: Call) -> Iterator[Store]:
         terms = call.argument | (call.result or {})
         lease = Lease(terms.get("ttl"), self.window(call, terms.get("ttl")))
-        for name in [terms["lease"]] if "lease" in terms else [*self.leases, OTHER]:
+        replies = [it.argument | it.result for it in self.calls if it.function == "grant" and it.result]
+        granted = [reply["lease"] for reply in replies if reply.get("succeeded", True)]
+        unexplained = [name for name in self.leases if name not in granted]
+        for name in [terms["lease"]] if "lease" in terms else unexplained:
             if call.returned(succeeded=name not in store.leases):
                 yield replace(store, leases={name: lease} | store.leases)
 
@@ -447,10 +450,12 @@ class Search:
         events = call.result.get("events", [])
         versions = [event["version"] for event in events]
         starts = [call.argument["from"]] if "from" in call.argument else []
+        reached = list(versions)
         for other in self.calls:
             is_same_watch = (other.process, other.argument) == (call.process, call.argument)
             if "stream" in call.argument and is_same_watch and other.row < call.row and reach(other):
                 starts.append(reach(other) + 1)
+                reached.append(reach(other))
         first, last = max(starts or versions[:1] or [inf]), reach(call)
         delivered = {(event["version"], event["key"]): event for event in events}
         due = {
@@ -460,6 +465,7 @@ class Search:
         }
         if (
             last <= store.revision
+            and call.result.get("progress", inf) >= max(reached, default=0)
             and versions == sorted(versions)
             and len(delivered) == len(events)
             and all(version >= first and selects(call.argument, key) for version, key in delivered)
