@@ -54,3 +54,32 @@ def test_step_agrees_with_the_checker(part: str, versions: str, tmp_path: Path) 
         if min(verdicts["holds"], verdicts["violated"]) >= scale_count(10):
             return
     pytest.fail(f"one verdict is too rare: {verdicts}")
+
+
+@pytest.mark.parametrize("tag", [7, "123456789", 'W/"v3"', "version-12", "9e107d9d372b", "abcdefgh"])
+def test_both_guess_the_same_kind_of_versions(tag: Any, tmp_path: Path) -> None:
+    reuse = ("put", "a", 1, {"version": tag}), ("delete", "a", None, 1), ("put", "a", 2, {"version": tag})
+    path = write_calls(tmp_path, *reuse)
+    assert verify(path, model=Stepped()).verdict is verify(path, model="versioned-kv").verdict
+
+
+def check_sequential(path: Path, level: str = "sequentially-consistent") -> str:
+    return verify(path, model="versioned-kv", consistency=[level]).verdict.value
+
+
+def test_a_stale_listing_is_sequentially_consistent_only_for_another_process(tmp_path: Path) -> None:
+    calls = ("put", "a", 1, {"revision": 10**9}), ("range", None, {"prefix": "a"}, [])
+    assert check_sequential(write_calls(tmp_path, *calls, processes=2)) == "holds"
+    assert check_sequential(write_calls(tmp_path, *calls)) == "violated"
+
+
+def test_a_ttl_is_refused_only_if_the_history_must_be_searched(tmp_path: Path) -> None:
+    put = ("put", "a", {"value": 1, "ttl": 60}, None)
+    assert check_sequential(write_calls(tmp_path, put, ("get", "a", None, 1))) == "holds"
+    with pytest.raises(DscheckError, match=r"line 1.*has no clock"):
+        check_sequential(write_calls(tmp_path, put, ("get", "a", None, None)))
+
+
+def test_coherence_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(DscheckError, match="not independent"):
+        check_sequential(write_calls(tmp_path, ("put", "a", 1, None), ("get", "a", None, 1)), "coherent")

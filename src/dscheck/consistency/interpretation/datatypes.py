@@ -160,6 +160,8 @@ def _disambiguate(history: History, name: str, used: set[str]) -> str:
         return "counter" if is_counter else "set"
     if name == "lock":
         return "lock" if has_tokens(history) else "mutex"
+    if name == "multi-register" and is_versioned_kv(history, used):
+        return "versioned-kv"
     if name == "multi-register" and has_transactions(history):
         return "log"
     return name

@@ -99,9 +99,11 @@ class VersionedKeyValue(Specification):
         return fitted
 
     def initial(self) -> Hashable:
-        from dscheck.specifications.versioned_kv.store import Store
+        from dscheck.specifications.versioned_kv.store import OTHER, Store
 
-        return Store(is_new=self.versions == "consecutive")
+        return Store(
+            absent_version=0 if self.choices.has_revisions else OTHER, is_new=self.versions == "consecutive"
+        )
 
     def step(self, state: Any, call: Call) -> Any:
         from dscheck.specifications.versioned_kv.execution import Execution

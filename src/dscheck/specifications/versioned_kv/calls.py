@@ -12,7 +12,7 @@ from dscheck.specifications.versioned_kv.maps import Fields
 
 Map = dict[str, Any]
 
-_ENTRY: Final = ("value", "exists", "version", "created", "writes")
+ENTRY_FIELDS: Final = ("value", "exists", "version", "created", "writes")
 _CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 _SELECTION: Final = ("key", "keys", "prefix", "start", "end")
 _ARGUMENTS: Final = {
@@ -36,7 +36,7 @@ _REQUIRED: Final = {
     "compact": "at",
 }
 _RESULTS: Final = {
-    "get": (*_ENTRY, "error"),
+    "get": (*ENTRY_FIELDS, "error"),
     "put": ("succeeded", "version", "previous", "error"),
     "delete": ("succeeded", "count", "previous"),
     "range": ("entries", "count", "more", "error"),
@@ -58,6 +58,8 @@ class ParsedCall:
         self._fields: list[tuple[str, Any]] = []
         self.function = "put" if call.function == "cas" else call.function
         self.argument = self._parse_argument(self.function, expand_argument(call.function, call.argument))
+        if call.function == "cas" and not _is_conditional(self.argument):
+            raise DscheckError("cas needs a condition, such as if_value")
         self.result: Map | None = None
         """None if it is unknown."""
         if call.result is not UNKNOWN:
@@ -91,6 +93,8 @@ class ParsedCall:
         if required and required not in argument:
             raise DscheckError(f"{what} needs the field {required}")
         selectors = [name for name in _SELECTION if name in argument]
+        if function == "delete" and not selectors:
+            raise DscheckError(f"{what} needs one of {', '.join(_SELECTION)}")
         if len(selectors) > 1 and selectors != ["start", "end"]:
             raise DscheckError(f"{what} can have only one of {', '.join(selectors)}")
         if function == "put" and "ttl" in argument and "lease" in argument:
@@ -103,10 +107,10 @@ class ParsedCall:
 
     def _parse_comparison(self, given: Any) -> tuple[Any, str, str, Any]:
         """Return the key, the field, the relation and the operand."""
-        comparison = self._parse_map("a comparison", given, ("key", "is", *_ENTRY))
-        names, relation = [name for name in _ENTRY if name in comparison], comparison.get("is", "=")
+        comparison = self._parse_map("a comparison", given, ("key", "is", *ENTRY_FIELDS))
+        names, relation = [name for name in ENTRY_FIELDS if name in comparison], comparison.get("is", "=")
         if "key" not in comparison or len(names) != 1:
-            raise DscheckError(f"a comparison needs a key and one of {', '.join(_ENTRY)}")
+            raise DscheckError(f"a comparison needs a key and one of {', '.join(ENTRY_FIELDS)}")
         relations = ("=", "!=") if names[0] in ("value", "exists") else ("=", "!=", "<", ">")
         if relation not in relations:
             raise DscheckError(f"{names[0]} is compared with {' or '.join(relations)}, not {relation!r}")
@@ -123,27 +127,21 @@ class ParsedCall:
 
     def _parse_result(self, function: str, argument: Map, given: Any) -> Map:
         what = f"the result of {function}"
-        result = self._parse_map(
-            what, _expand_result(function, argument, given), (*_RESULTS[function], "revision")
-        )
-        errors = ("no-lease",) if function == "put" else ("compacted", "future")
-        if "error" in result and result["error"] not in errors:
-            raise DscheckError(f"in {what}, error must be {' or '.join(errors)}, not {result['error']!r}")
-        if argument.get("if") and "succeeded" not in result:
-            raise DscheckError(f"{what} needs the field succeeded, because there are comparisons")
-        if "succeeded" in _RESULTS[function] and "error" not in result:
+        result = self._parse_map(what, _expand_result(function, given), (*_RESULTS[function], "revision"))
+        if problem := _find_contradiction(function, argument, result):
+            raise DscheckError(f"{what} {problem}")
+        if function == "get":
+            return _normalise_entry(result)
+        if function == "delete" and not _is_conditional(argument) and result.pop("succeeded", True) is False:
+            result["count"] = 0
+        if "succeeded" in _RESULTS[function] and not result.keys() & {"error", "count"}:
             result.setdefault("succeeded", True)
         if "previous" in result:
-            if "key" not in argument:
-                raise DscheckError(f"{what} can have previous only for one key")
-            result["previous"] = self._parse_map("an entry", _wrap("value", result["previous"]), _ENTRY)
+            result["previous"] = _normalise_entry(
+                self._parse_map("previous", _wrap("value", result["previous"]), ENTRY_FIELDS)
+            )
         if "entries" in result:
-            entries = [
-                self._parse_map("an entry", _wrap("key", one), ("key", *_ENTRY)) for one in result["entries"]
-            ]
-            if not all("key" in entry for entry in entries):
-                raise DscheckError(f"in {what}, each entry needs the field key")
-            result["entries"] = entries
+            result["entries"] = [self._parse_listed_entry(entry) for entry in result["entries"]]
         if "results" in result:
             steps = argument["then" if result["succeeded"] else "else"]
             if len(steps) != len(result["results"]):
@@ -153,6 +151,12 @@ class ParsedCall:
                 for (name, step), one in zip(steps, result["results"], strict=True)
             ]
         return result
+
+    def _parse_listed_entry(self, given: Any) -> Map:
+        entry = self._parse_map("an entry", _wrap("key", given), ("key", *ENTRY_FIELDS))
+        if "key" not in entry or _is_absent(entry):
+            raise DscheckError("each entry of a range needs a key that exists")
+        return entry
 
 
 def expand_argument(function: str, argument: Any, key: Any = None) -> Map:
@@ -171,21 +175,54 @@ def expand_argument(function: str, argument: Any, key: Any = None) -> Map:
     return expanded | {"key": key}
 
 
-def _expand_result(function: str, argument: Map, result: Any) -> Any:
+def _expand_result(function: str, result: Any) -> Any:
     match function, result:
         case "get", _:
             return _wrap("value", result)
-        case "range", tuple():
+        case "range", _ if not isinstance(result, dict | Fields):
             return {"entries": result}
-        case ("compact", True) | (_, None | "OK"):
+        case ("compact", True) | (_, None | "OK" | "ok"):
             return {}
-        case "delete", False if not _is_conditional(argument):
-            return {"count": 0}
         case _, bool():
             return {"succeeded": result}
         case "delete", int():
-            return {"count": result, "succeeded": result > 0 or not _is_conditional(argument)}
+            return {"count": result}
     return result
+
+
+def _find_contradiction(function: str, argument: Map, result: Map) -> str | None:
+    """Return why a result does not fit its argument or itself."""
+    errors = ("no-lease",) if "lease" in argument else ("compacted", "future") if "at" in argument else ()
+    is_refusal = result.get("succeeded") is False
+    if "error" in result:
+        if result["error"] not in errors:
+            return f"cannot have the error {format_literal(result['error'])} with this argument"
+        if result.get("succeeded") or result.keys() - {"error", "succeeded", "revision"}:
+            return "has an error beside the fields of a success"
+    elif is_refusal and function == "put" and not _is_conditional(argument):
+        return "is a refusal, but there is no condition; if it had no effect, its outcome is fail"
+    if is_refusal and ("version" in result or result.get("count")):
+        return "is a refusal, but has a version or a count"
+    if argument.get("if") and "succeeded" not in result:
+        return "needs the field succeeded, because there are comparisons"
+    if "previous" in result and "key" not in argument:
+        return "can have previous only for one key"
+    if function == "range" and not result:
+        return "has neither entries nor a count"
+    return None
+
+
+def _is_absent(entry: Map) -> bool:
+    return entry.get("exists") is False or ("value" in entry and entry["value"] is None)
+
+
+def _normalise_entry(entry: Map) -> Map:
+    """Drop the zeros that a store may report for an absent key."""
+    if not _is_absent(entry):
+        return entry
+    if entry.get("value") is not None or any(entry.get(name) for name in ENTRY_FIELDS):
+        raise DscheckError("an entry says that its key is absent, but has the fields of one that exists")
+    return {name: value for name, value in entry.items() if name not in ENTRY_FIELDS} | {"exists": False}
 
 
 def _is_conditional(argument: Map) -> bool:
@@ -212,7 +249,7 @@ def _check_type(name: str, value: Any) -> str | None:
         case "keys" | "entries" | "if" | "then" | "else" | "results":
             return None if isinstance(value, tuple) else "a list"
         case "ttl":
-            return None if is_number(value) and value >= 0 else "0 or more seconds"
+            return None if is_number(value) and value > 0 else "a positive number of seconds"
         case "prefix":
             return None if isinstance(value, str) else "a string"
     return None

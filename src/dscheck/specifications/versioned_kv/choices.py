@@ -6,6 +6,7 @@ those that they mention, so it is enough to try these, and one that no call ment
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -17,6 +18,7 @@ from dscheck.specifications.specification import format_literal
 from dscheck.specifications.versioned_kv.calls import ParsedCall
 
 T = TypeVar("T")
+_MIN_OPAQUE_TAG_LENGTH: Final = 8
 _WITH_REVISIONS: Final = ("revisions", "consecutive")
 _REVISION_FIELDS: Final = ("revision", "created", "at")
 _VERSION_FIELDS: Final = ("version", "if_version", *_REVISION_FIELDS)
@@ -55,7 +57,7 @@ class Choices:
         if rule is None and collect(*_REVISION_FIELDS):
             rule = "revisions"
         elif rule is None:
-            rule = "reusable" if all(str(version).isdecimal() for version in versions) else "tags"
+            rule = "tags" if any(map(_is_opaque, versions)) else "reusable"
         return cls(
             rule=rule,
             versions=versions,
@@ -103,6 +105,12 @@ class Choices:
                 )
         if (writes := max(call.list_values("writes"), default=0)) > self.max_writes:
             raise DscheckError(f"counting {writes} writes needs revisions, and known_versions up to {writes}")
+
+
+def _is_opaque(tag: Any) -> bool:
+    """Whether a tag is no counter, unlike `W/"v3"`. The engine's `survey.rs` has the same rule."""
+    text = re.sub("[^A-Za-z0-9]", "", tag) if isinstance(tag, str) else ""
+    return len(text) >= _MIN_OPAQUE_TAG_LENGTH and not re.fullmatch("[A-Za-z]*[0-9]+", text)
 
 
 def _require_revision(version: Any) -> int:

@@ -89,12 +89,12 @@ class Execution:
                 yield from self._put(store, argument)
             case "delete":
                 previous = store.get(argument.get("key"))
-                succeeded = self._meets_conditions(previous, argument)
+                succeeded = _meets_conditions(previous, argument)
                 deleted = store.select(argument) if succeeded else []
                 result = {"succeeded": succeeded, "count": len(deleted), "previous": previous.to_map()}
                 yield result, store.delete(deleted)
             case "txn":
-                succeeded = all(self._compare(store.get(key), *test) for key, *test in argument["if"])
+                succeeded = all(_compare(store.get(key), *test) for key, *test in argument["if"])
                 for results, after in self._run_steps(store, argument["then" if succeeded else "else"]):
                     yield {"succeeded": succeeded, "results": results}, after
             case "expire":
@@ -134,15 +134,19 @@ class Execution:
         refusal = {"succeeded": False, "previous": old.to_map()}
         if lease is not None and store.find_lease(lease) is None:
             yield refusal | {"error": "no-lease"}, store
-            return
-        if not self._meets_conditions(old, argument):
+        elif _meets_conditions(old, argument):
+            yield from self._write(store, old, argument)
+        if not _meets_conditions(old, argument):
             yield refusal, store
-            return
+
+    def _write(self, store: Store, old: Entry, argument: Map) -> Iterator[Outcome]:
         created = old.created or self._next_revision(store)
         writes = min(old.writes, self._choices.max_writes) + 1
         for value in self._list_values(argument):
             for version in self._list_versions(store, old, value):
-                entry = Entry(old.key, value, version, created, writes, lease, "ttl" in argument)
+                entry = Entry(
+                    old.key, value, version, created, writes, argument.get("lease"), "ttl" in argument
+                )
                 after = store.with_entry(entry)._replace(is_dirty=True)
                 if self._choices.rule == "tags" and version is not OTHER:
                     tagged = deduplicate([*store.tagged, Entry(old.key, value, version)])
@@ -173,24 +177,24 @@ class Execution:
             is_free, lease = store.find_lease(id) is None, Lease(id, "ttl" in terms, "ttl" in terms)
             yield terms | {"succeeded": is_free}, store.with_lease(lease) if is_free else store
 
-    def _meets_conditions(self, entry: Entry, argument: Map) -> bool:
-        return (
-            not argument.get("if_absent" if entry.exists else "if_present")
-            and ("if_value" not in argument or same(entry.value, argument["if_value"]))
-            and ("if_version" not in argument or self._compare(entry, "version", "=", argument["if_version"]))
-        )
 
-    def _compare(self, entry: Entry, name: str, relation: str, operand: Any) -> bool:
-        actual = getattr(entry, name)
-        if name == "version" and self._choices.has_revisions and not entry.exists:
-            actual = 0
-        if relation in ("<", ">"):
-            return bool(actual < operand if relation == "<" else actual > operand)
-        return same(actual, operand) == (relation == "=")
+def _meets_conditions(entry: Entry, argument: Map) -> bool:
+    return (
+        not argument.get("if_absent" if entry.exists else "if_present")
+        and ("if_value" not in argument or same(entry.value, argument["if_value"]))
+        and ("if_version" not in argument or _compare(entry, "version", "=", argument["if_version"]))
+    )
+
+
+def _compare(entry: Entry, name: str, relation: str, operand: Any) -> bool:
+    actual = getattr(entry, name)
+    if relation in ("<", ">"):
+        return bool(actual < operand if relation == "<" else actual > operand)
+    return same(actual, operand) == (relation == "=")
 
 
 def _read(store: Store, function: str, argument: Map) -> Map:
-    if "at" in argument:
+    if argument.get("at"):
         if not store.compacted <= argument["at"] <= store.revision:
             return {"error": "future" if argument["at"] > store.revision else "compacted"}
         store = store.rewind(argument["at"])
@@ -205,8 +209,8 @@ def _matches(recorded: Map, actual: Map) -> bool:
     """Whether a recorded result or entry, which may leave fields out, describes the actual one."""
     if recorded.get("error") != actual.get("error") or not recorded.keys() <= actual.keys():
         return False
-    if recorded.get("more") and "entries" in recorded:  # such a page may end early
-        page = actual["entries"][: len(recorded["entries"])]
+    if recorded.get("more"):  # such a page may end early
+        page = actual["entries"][: len(recorded.get("entries", ()))]
         actual = actual | {"entries": page, "more": len(page) < actual["count"]}
     return all(_matches_field(name, value, actual[name]) for name, value in recorded.items())
 

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same, sort_canonically
-from dscheck.specifications.versioned_kv.calls import Map
+from dscheck.specifications.versioned_kv.calls import ENTRY_FIELDS, Map
 
 
 class _Other(Enum):
@@ -36,8 +36,7 @@ class Entry(NamedTuple):
         return self.value is not None
 
     def to_map(self) -> Map:
-        metadata = {"version": self.version, "created": self.created, "writes": self.writes}
-        return {"value": self.value, "exists": self.exists} | (metadata if self.exists else {})
+        return {name: getattr(self, name) for name in ENTRY_FIELDS}
 
 
 class Lease(NamedTuple):
@@ -50,18 +49,22 @@ class Store(NamedTuple):
     entries: tuple[Entry, ...] = ()
     leases: tuple[Lease, ...] = ()
     revision: int = 0
-    compacted: int = 0
+    compacted: int = -1
     snapshots: tuple[tuple[int, tuple[Entry, ...]], ...] = ()
     """Each revision that changed keys, with the entries after it."""
     tagged: tuple[Entry, ...] = ()
     """The value that each tag of a key has stood for."""
+    absent_version: Any = OTHER
+    """The version of an absent key."""
     is_new: bool = False
     """Whether the first revision is yet to be chosen."""
     is_dirty: bool = False
     """Whether the running operation has changed a key."""
 
     def get(self, key: Any) -> Entry:
-        return next((entry for entry in self.entries if same(entry.key, key)), Entry(key))
+        return next(
+            (entry for entry in self.entries if same(entry.key, key)), Entry(key, None, self.absent_version)
+        )
 
     def select(self, selection: Map) -> list[Entry]:
         """Return the selected entries; in the order of their keys if there is a bound or a limit."""
@@ -69,7 +72,8 @@ class Store(NamedTuple):
         if "key" in selection or "keys" in selection:
             keys = selection.get("keys", [selection.get("key")])
             entries = [entry for entry in entries if any(same(entry.key, key) for key in keys)]
-        bounds = [selection[name] for name in ("prefix", "start", "end") if name in selection]
+        prefix = selection.get("prefix")
+        bounds = [prefix] if prefix else [selection[name] for name in ("start", "end") if name in selection]
         ordered = [*bounds, *(entry.key for entry in entries)]
         if set(map(type, ordered)) in (set(), {str}, {int}):
             entries.sort(key=lambda entry: entry.key)
@@ -80,13 +84,14 @@ class Store(NamedTuple):
         return [
             entry
             for entry in entries
-            if ("prefix" not in selection or entry.key.startswith(selection["prefix"]))
+            if (not prefix or entry.key.startswith(prefix))
             and ("start" not in selection or entry.key >= selection["start"])
             and ("end" not in selection or entry.key < selection["end"])
         ]
 
     def rewind(self, revision: int) -> Store:
-        return Store(next((entries for at, entries in reversed(self.snapshots) if at <= revision), ()))
+        earlier = (entries for at, entries in reversed(self.snapshots) if at <= revision)
+        return self._replace(entries=next(earlier, ()))
 
     def with_entry(self, entry: Entry) -> Store:
         others = (other for other in self.entries if not same(other.key, entry.key))
