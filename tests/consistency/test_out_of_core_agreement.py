@@ -71,7 +71,7 @@ CALLS: dict[str, list[tuple[str, Any, Any]]] = {
     "rate-limiter": [("allow", 1, True), ("allow", 1, False)],
     "unique-ids": [("generate", None, 1), ("generate", None, 2), ("generate", None, 3)],
     "sequence": [("next", None, 1), ("next", None, 2), ("read", None, 2)],
-    "versioned-kv": [("put", {"value": 1, "if_absent": True}, None), ("get", None, 1), ("delete", None, 1)],
+    "versioned-kv": [("put", {"value": 1, "if_absent": True}, None), ("get", None, 1), ("expire", {}, True)],
 }
 NOT_LOCAL = ("multi-register", "total-queue", "log", "bank", "payments", "versioned-kv")
 

@@ -115,7 +115,9 @@ def enumerate_assignments(count: int) -> Iterator[list[int]]:
 
 def with_info(choices: Sequence[tuple[str, Any, Any]]) -> list[Choice]:
     """Return each choice as a successful operation, and each distinct request as an indeterminate one."""
-    requests = dict.fromkeys((function, argument) for function, argument, _ in choices)
+    requests = {
+        (function, repr(argument)): (function, argument) for function, argument, _ in choices
+    }.values()
     return [
         *((*choice, OK) for choice in choices),
         *((function, argument, None, INFO) for function, argument in requests),

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from dscheck import verify
+from dscheck.common.errors import DscheckError
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 from sampling import scale_count
 from versioned_kv.random_histories import VARIANTS, generate

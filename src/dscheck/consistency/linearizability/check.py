@@ -85,6 +85,11 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
         raise DscheckError(f"the memory limit must not be negative, but is {limits.memory} bytes")
     if level not in LEVELS:
         raise DscheckError(f"{level!r} is not one of {', '.join(LEVELS)}")
+    if level == "coherent" and isinstance(specification, VersionedKeyValue):
+        raise DscheckError(
+            "coherent applies to each key, but the keys of a versioned-kv are not independent: "
+            "request sequentially-consistent"
+        )
     if "txn" in specification.functions:
         history = convert_to_operations(history)
     positions.validate_positions(history)
@@ -94,6 +99,8 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
         is_initial_unknown = state.decisions.is_initial_unknown
         if type(specification) is VersionedKeyValue and level == "linearizable":
             return versioned_kv.check(reading, specification, budget, is_initial_unknown=is_initial_unknown)
+        if type(specification) is VersionedKeyValue and not is_initial_unknown:
+            return _check_sequential_store(reading, specification, level, budget)
         if not is_initial_unknown:
             return _run_checker(reading, specification, level, budget.remaining())
         assert level == "linearizable", "other levels need a search for the initial values"
@@ -114,6 +121,20 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
             result = _recheck_as_reentrant(result, state.recorded, budget)
     result = replace(result, warnings=(*warnings, *result.warnings))
     return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result]
+
+
+def _check_sequential_store(
+    history: History, store: VersionedKeyValue, level: str, budget: Budget
+) -> LevelResult:
+    """Try linearizability first: its checker is much faster than the search, and accepts every call."""
+    if history.ordered_in_time:
+        pairs = positions.find_back_to_back(history)
+        if pairs is None or not pairs.overlapping:  # so real-time order includes program order
+            result = versioned_kv.check(history, store, budget, is_initial_unknown=False)
+            if result.verdict is not Verdict.VIOLATED:
+                implied_by = result.level if result.verdict is Verdict.HOLDS else None
+                return replace(result, level=level, implied_by=implied_by)
+    return _run_checker(history, store, level, budget.remaining())
 
 
 def _recheck_other_readings(

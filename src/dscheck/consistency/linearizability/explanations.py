@@ -212,6 +212,8 @@ def suggest_cause(history: History, name: str, rows: Sequence[int]) -> tuple[str
     The likely causes are a write recorded as failed, a value of another type, and an undeclared initial
     value.
     """
+    if name == "versioned-kv":  # its arguments and results are not plain values
+        return ()
     if (failed := _find_failed_writer(history, rows)) is not None:
         return (
             f"{cite(history, failed)} failed, so it is assumed to have had no effect. If its outcome is "

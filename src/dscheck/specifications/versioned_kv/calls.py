@@ -207,6 +207,8 @@ def _find_contradiction(function: str, argument: Map, result: Map) -> str | None
         return "needs the field succeeded, because there are comparisons"
     if "previous" in result and "key" not in argument:
         return "can have previous only for one key"
+    if function == "grant" and "lease" not in argument | result:
+        return "needs the field lease, because the argument has none"
     if function == "range" and not result:
         return "has neither entries nor a count"
     return None
