@@ -59,13 +59,13 @@ def test_a_wrong_revision_is_cited_with_its_file(etcd, tmp_path, write, revision
     (etcd.put if write else etcd.read)("a")["Output"]["Revision"] = revision
     result = verify(etcd.write(tmp_path))
     assert result.verdict is Verdict.VIOLATED
-    assert "client-0/operations.json:2" in str(result)
+    assert "line 2 of client-0/operations.json" in str(result)
     assert verify(tmp_path, model="kv").verdict is Verdict.HOLDS
 
 
 def test_a_watch_response_is_cited_with_its_own_line(etcd, tmp_path):
     etcd.watch(2, etcd.events(3))
-    assert "client-3/watch.json:10" in str(verify(etcd.write(tmp_path, indent=2)))
+    assert "line 10 of client-3/watch.json" in str(verify(etcd.write(tmp_path, indent=2)))
 
 
 def test_a_false_condition_must_not_pass(etcd, tmp_path):
@@ -86,6 +86,13 @@ def test_a_refused_compaction_is_checked(etcd, tmp_path, revision, verdict):
     etcd.compact(2)
     etcd.compact(revision)["Output"] = {"ClientError": "mvcc: required revision has been compacted"}
     assert verify(etcd.write(tmp_path)).verdict is verdict
+
+
+def test_a_range_with_unsorted_keys_does_not_hold(etcd, tmp_path):
+    etcd.read("a", "z")["Output"]["Range"]["KVs"].reverse()
+    result = verify(etcd.write(tmp_path))
+    assert result.verdict is Verdict.UNDECIDED
+    assert "line 2 of client-0/operations.json" in str(result)
 
 
 def test_creations_must_be_marked_except_in_old_reports(etcd, tmp_path):

@@ -15,6 +15,7 @@ from itertools import count
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.account import Omission
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
@@ -110,7 +111,7 @@ def _iter_calls(path: Path, line_offset: int, watch_numbers: Iterator[int]) -> I
         try:
             if kind == "watch":
                 lines = [line_offset + next(response_lines, line) for _ in record.get("Responses") or ()]
-                yield from parse_watch(record, f"watch {next(watch_numbers)}", lines)
+                yield from parse_watch(record, f"watcher {next(watch_numbers)}", lines)
             else:
                 yield parse_operation(record, line_offset + line)
         except (AttributeError, KeyError, OverflowError, TypeError, ValueError) as error:
@@ -136,6 +137,21 @@ def _build_versioned(
         rest = {field: value for field, value in argument.items() if field != "key"}
         handle = builder.invoke(process, function, rest or None, key=argument.get("key"), at=start, line=line)
         builder.respond(handle, result, outcome=INFO if result is None else OK, at=end)
-    history = replace(_locate(builder.build(), files), suspects=suspects)
+    history = with_account(builder.build(), left_out=_find_unsorted_ranges(calls))
+    history = replace(_locate(history, files), suspects=suspects)
     validate(history)
     return history
+
+
+def _find_unsorted_ranges(calls: Sequence[Call]) -> Iterator[Omission]:
+    """Yield a doubt if a range is not sorted by key, which etcd requires but `versioned-kv` does not."""
+    lines = []
+    for call in calls:
+        for step in call.list_steps():
+            keys = [entry["key"] for entry in (step.result or {}).get("entries", ())]
+            if keys != sorted(keys):
+                lines.append(call.line)
+    if lines:
+        reason = f"with keys out of order, as on line {lines[0]:,}"
+        remedy = "examine that response, which may show a bug in etcd"
+        yield count_omission(len(lines), "range", reason, remedy=remedy, may_hide=True)
