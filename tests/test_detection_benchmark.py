@@ -23,7 +23,7 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.verify.simulation import MILLISECOND, Call, Twins, generate_twins
     from benchmarks.detection.verify.workloads import WORKLOADS
 
-BUGS = [(name, bug) for name, store in WORKLOADS.items() if store.has_data_type for bug in store.bugs]
+BUGS = [(name, bug) for name, store in WORKLOADS.items() if store.is_mapped for bug in store.bugs]
 
 
 def verify_natively(calls: list[Call], path: Path) -> Verdict:
@@ -133,7 +133,7 @@ def test_no_verdict_is_wrong_and_the_mapping_is_right(
         trials = section.run_case(case, command_line, mappings=True)
         for trial in trials.values():
             assert not trial.outcome.is_wrong, trial.describe()
-        if case.has_data_type:
+        if case.is_mapped:
             assert trials[section.MAPPING].outcome.is_right, trials[section.MAPPING].describe()
 
 

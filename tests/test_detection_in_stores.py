@@ -31,11 +31,12 @@ def test_brute_force_rejects_exactly_the_buggy_script(name: str) -> None:
 
 
 @pytest.mark.slow
-def test_native_twins_get_the_right_verdict_and_tables_no_wrong_one(tmp_path: Path) -> None:
+def test_only_a_table_without_a_mapping_may_lack_the_right_verdict(tmp_path: Path) -> None:
     with CommandLine() as dscheck:
         request = Request(section.NAMES, tmp_path, dscheck, None, seed=0, quick=True, on_trial=id)
         trials = section.measure(request).trials
-    native = [trial for trial in trials if "-native" in Path(trial.reply.arguments[1]).name]
-    assert len(native) == 2 * len(BUGS)
-    assert [trial.describe() for trial in native if not trial.outcome.is_right] == []
-    assert [trial.describe() for trial in trials if trial.outcome.is_wrong] == []
+    assert len(trials) > 2 * len(BUGS)
+    for trial in trials:
+        assert not trial.outcome.is_wrong, trial.describe()
+        if "-native" in trial.reply.arguments[1] or "--mapping" in trial.reply.arguments:
+            assert trial.outcome.is_right, trial.describe()

@@ -184,6 +184,11 @@ def is_true(comparison: Map, store: Store) -> bool:
 def is_page(argument: Map, result: Map) -> bool:
     """Return whether any store at all could list these keys."""
     keys = [entry["key"] for entry in result.get("entries", ())]
+    if "entries" in result and "count" in result:
+        is_cut = result["count"] > len(keys)
+        may_be_cut = result.get("more", len(keys) == (argument.get("limit") or inf))
+        if result["count"] < len(keys) or result.get("more", is_cut) != is_cut or (is_cut and not may_be_cut):
+            return False
     is_selected = all(selects(argument, key) for key in keys)
     return is_selected and len(set(keys)) == len(keys) <= (argument.get("limit") or inf)
 
@@ -284,10 +289,13 @@ class Search:
                     yield Store(entries, leases, revision, compacted, revision, tagged=tagged)
 
     def list_initial_entries(self, revision: int, leases: list[Any]) -> list[Entry]:
+        """Even a store at the revision 0 may have entries, as long as no call sees their versions."""
+        revisions = range(1, revision + 1) or [0.5]
         return [ABSENT] + [
             Entry(value, version, created, writes, lease, ANY_TIME if self.has_expiry else NEVER)
-            for version in (range(1, revision + 1) if self.has_revisions else self.tags)
-            for created in (range(1, version + 1) if self.mentioned("created") else [1])
+            for version in (revisions if self.has_revisions else self.tags)
+            for created in (revisions if self.mentioned("created") else revisions[:1])
+            if not self.has_revisions or created <= version
             for writes in range(1, max(self.mentioned("writes"), default=0) + 2)
             for value in self.values
             for lease in (None, *leases)

@@ -95,7 +95,7 @@ def omit_fields(operations: list[Map], random: Random) -> None:
 def perturb(operations: list[Map], random: Random) -> None:
     """Make one edit that keeps the history well-formed. It may or may not stay correct."""
     operation = random.choice(operations)
-    kind = random.choice(["field"] * 4 + ["move", "move", "drop", "outcome"])
+    kind = random.choice(["field"] * 4 + ["move", "move", "drop", "outcome", "request", "request"])
     if kind == "field":
         for _ in range(20):
             operation = random.choice(operations)
@@ -107,10 +107,25 @@ def perturb(operations: list[Map], random: Random) -> None:
         operation |= {"process": f"m{random.getrandbits(24)}", "call": start}
         if "return" in operation:
             operation["return"] = start + random.randint(0, 3) * TICK
+    elif kind == "request":
+        edit_request(operation, operations, random)
     elif kind == "drop" and len(operations) > 2:
         operations.remove(operation)
     elif "result" in operation:
         flip_outcome(operation, random)
+
+
+def edit_request(operation: Map, operations: list[Map], random: Random) -> None:
+    """Make a request of a form that the simulated clients never send."""
+    function, argument = operation["f"], operation["argument"]
+    if function == "range" and "start" in argument:
+        argument.pop(random.choice(["start", "end"]) if "end" in argument else "limit", None)
+    elif function in ("put", "delete") and "key" in argument and "lease" not in argument:
+        argument |= random.choice([{"if_present": True}, {"if_value": "v1"}, {"if_value": None}])
+    elif function == "txn" and all(it["f"] != "watch" for it in operations):
+        step = random.choice([{"f": "put", "value": "v1"}, {"f": "delete"}])
+        argument["then"].insert(random.randint(0, len(argument["then"])), step | {"key": "app/0/k0"})
+        operation.get("result", {}).pop("results", None)
 
 
 def flip_outcome(operation: Map, random: Random) -> None:

@@ -19,21 +19,21 @@ from benchmarks.versioned_kv.workload import NEED_REVISIONS, PARTS, Settings
 NAMES: Final = tuple(BUGS)
 NATIVE_PAIRS: Final = 4
 SIZES: Final = (20, 50, 50, 200, 200, 1000)
+MAPPINGS: Final = Path(__file__).with_name("mappings")
 TIME_LIMIT: Final = ("--time", "10s")
 
 
 @dataclass(frozen=True)
 class Case:
-    """One twin in one file."""
+    """One run of one twin."""
 
     row: str
     path: Path
     buggy: bool
-    begins_in_mid_run: bool
+    options: tuple[str | Path, ...]
 
     def run(self, dscheck: CommandLine) -> Trial:
-        initial = ("--initial", "unknown") if self.begins_in_mid_run else ()
-        return Trial(self.buggy, dscheck.run("verify", self.path, *initial, *TIME_LIMIT))
+        return Trial(self.buggy, dscheck.run("verify", self.path, *self.options, *TIME_LIMIT))
 
 
 def _can_express(table: Table, bug: Bug) -> bool:
@@ -76,6 +76,7 @@ def write_cases(name: str, folder: Path, seed: int, *, quick: bool) -> Iterator[
         table, random = TABLES.get(form), Random(f"{seed} {name} {form}")
         settings = _draw_settings(bug, table, random, quick=quick)
         hints = random.choice([{}, {"versions": settings.versions}])
+        initial = ("--initial", "unknown") if settings.unlogged else ()
         for buggy in (False, True):
             operations = list(Simulation(settings, bug.script, buggy=buggy).run())
             path = (
@@ -84,9 +85,11 @@ def write_cases(name: str, folder: Path, seed: int, *, quick: bool) -> Iterator[
             )
             if table:
                 table.write(operations, path)
+                yield Case("table, no option", path, buggy, initial)
+                yield Case("table, mapping", path, buggy, (*initial, "--mapping", MAPPINGS / f"{form}.py"))
             else:
                 path.write_text("".join(format_lines(operations, **hints)), "utf-8")
-            yield Case(f"{'table' if table else 'native'}: {bug.group}", path, buggy, settings.unlogged > 0)
+                yield Case(bug.group, path, buggy, initial)
 
 
 def measure(request: Request) -> Report:
@@ -101,7 +104,6 @@ def measure(request: Request) -> Report:
         request.on_trial(trial)
         trials.append(trial)
         rows.setdefault(case.row, []).append(trial)
-    rows["all"] = trials
     if request.baseline:
         before = [case.run(request.baseline) for case in cases]
         rows[f"{request.baseline.version()}, all"] = before

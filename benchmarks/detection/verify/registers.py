@@ -138,7 +138,7 @@ class Versions(KeyValue):
     """Each write gets the store's next revision, and a read returns that of its value."""
 
     bugs = ("revision_goes_back", "revision_given_twice")
-    has_data_type = False
+    is_mapped = False
 
     def __init__(self, random: Random) -> None:
         super().__init__(random)
@@ -166,7 +166,7 @@ class Versions(KeyValue):
 class Expiry(KeyValue):
     bugs = ("read_after_expiry",)
     may_time_out = ("get",)
-    has_data_type = False
+    is_mapped = False
 
     def __init__(self, random: Random) -> None:
         super().__init__(random)

@@ -42,7 +42,7 @@ class Case:
     shape: Shape
     path: Path
     buggy: bool
-    has_data_type: bool
+    is_mapped: bool
 
 
 Trials = dict[str, Trial]
@@ -63,7 +63,7 @@ def write_cases(shape: Shape, folder: Path, seed: int, *, quick: bool) -> Iterat
         for buggy, calls in ((False, twins.correct), (True, twins.buggy)):
             path = folder / f"{shape.name}-{workload}-{variant}-{bug if buggy else 'correct'}{shape.suffix}"
             path.write_bytes(shape.export(calls, extras, label))
-            yield Case(shape, path, buggy, store.has_data_type)
+            yield Case(shape, path, buggy, store.is_mapped)
 
 
 def run_case(case: Case, dscheck: CommandLine, *, mappings: bool, options: Sequence[str] = ()) -> Trials:
@@ -94,10 +94,10 @@ def is_right_unaided(trials: Trials) -> bool:
 
 def _format_counts(cases: Sequence[Case], versions: dict[str, list[Trials]]) -> str:
     groups: dict[str, list[Trial]] = {}
-    for has_data_type, remark in ((True, ""), (False, "versions and expiry: ")):
+    for is_mapped, remark in ((True, ""), (False, "versions and expiry: ")):
         for version, results in versions.items():
             for case, trials in zip(cases, results, strict=True):
-                if case.has_data_type == has_data_type:
+                if case.is_mapped == is_mapped:
                     for way, trial in trials.items():
                         groups.setdefault(f"{remark}{version}{way}", []).append(trial)
     return format_counts(groups)
@@ -113,7 +113,7 @@ def _format_shares(cases: Sequence[Case], versions: dict[str, list[Trials]]) -> 
         for label, is_right in criteria.items():
             by_shape: dict[str, list[bool]] = {}
             for case, trials in zip(cases, results, strict=True):
-                if case.has_data_type:
+                if case.is_mapped:
                     by_shape.setdefault(case.shape.name, []).append(is_right(trials))
             shapes = [all(flags) for flags in by_shape.values()]
             twins = [flag for flags in by_shape.values() for flag in flags]
@@ -125,7 +125,7 @@ def _find_regressions(cases: Sequence[Case], before: list[Trials], now: list[Tri
     return [
         new[NO_OPTION]
         for case, old, new in zip(cases, before, now, strict=True)
-        if case.has_data_type and old[NO_OPTION].outcome is Outcome.HOLDS and new[NO_OPTION].reply.code != 0
+        if case.is_mapped and old[NO_OPTION].outcome is Outcome.HOLDS and new[NO_OPTION].reply.code != 0
     ]
 
 

@@ -46,8 +46,8 @@ class Store(ABC):
     bugs: ClassVar[tuple[str, ...]]
     """The methods that take a `Simulation`, and script an anomaly that no pending call can explain."""
     may_time_out: ClassVar[tuple[str, ...]] = ()
-    has_data_type: ClassVar[bool] = True
-    """Whether dscheck can express the store's rules. If not, undecided is the best verdict for the bug."""
+    is_mapped: ClassVar[bool] = True
+    """Whether the shapes' mappings read the field that shows the bug. If not, they must give no verdict."""
 
     def __init__(self, random: Random) -> None:
         self.random = random
