@@ -34,6 +34,7 @@ class Choices:
     values: tuple[Any, ...] | None = None
     """None in a model, whose values are not known in advance."""
     leases: tuple[Any, ...] = ()
+    """The ids that an unanswered grant may have chosen: those that no successful one has."""
     max_changes: int
     """How far below a mentioned revision the first one may be."""
     max_writes: int
@@ -53,6 +54,8 @@ class Choices:
         def collect(*names: str) -> tuple[Any, ...]:
             return deduplicate(value for call in calls for value in call.list_values(*names))
 
+        grants = (call.argument | call.result for call in calls if call.function == "grant" and call.result)
+        granted = {typed_key(grant["lease"]) for grant in grants if grant["succeeded"]}
         versions = collect(*_VERSION_FIELDS)
         if rule is None and collect(*_REVISION_FIELDS):
             rule = "revisions"
@@ -62,7 +65,7 @@ class Choices:
             rule=rule,
             versions=versions,
             values=collect("value", "if_value"),
-            leases=collect("lease"),
+            leases=tuple(lease for lease in collect("lease") if typed_key(lease) not in granted),
             max_changes=len(calls) + sum(len(call.list_values("ttl")) for call in calls),
             max_writes=max(collect("writes"), default=0),
             reads_past=bool(collect("at")),
