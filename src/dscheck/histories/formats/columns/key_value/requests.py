@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.account import Guess
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_identifier
 from dscheck.histories.formats.columns.fields import Field, combine
@@ -109,7 +110,8 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
         raise
     log.require((codes != NIL) & log.mark_arguments(role), "the row has two times to live")
     log.details.arguments.add(role, codes != NIL, codes)
-    log.use(column, role, f"in {unit}" if unit else "in the unit of its cell or command")
+    log.use(column, role)
+    log.guesses.append(Guess(f"unit of {column.header}", unit or "that of its cell or command"))
 
 
 def _to_text(cell: Any) -> str:

@@ -26,6 +26,8 @@ from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import COMPOUND, NIL, Codes
 
 _MOST: Final = 0.75
+_MIN_REVISIONS: Final = 3
+"""Fewer numbers often rise by chance."""
 _READS: Final = ("get", "head", "watch")
 
 
@@ -83,8 +85,7 @@ def read_version(log: Log, column: Field, role: str) -> None:
     elif log.is_named(role):
         _add_entry_versions(log, column, codes, role)
     elif role == "revision" and _has_unwritten_versions(log, codes):
-        rises = _measure_rises(log.history, codes, log.mark_ok("get", "put", "cas") & (codes > 0), by=0)
-        if rises < _MOST or not _is_store_wide(log, codes):
+        if not _fits_store(log, codes):
             raise _ask(column)
         _add_store_revisions(log, column, codes)
     elif not _fits_entries(log, codes, is_evident=is_etag or role == "mod_revision"):
@@ -141,7 +142,8 @@ def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> Non
 
 def _mark_writes(log: Log) -> Mask:
     refused = log.details.results.get("succeeded", UNSET) == log.history.values.code(False)
-    return log.mark_ok("put", "cas") & np.logical_not(refused)
+    writes: Mask = log.mark_ok("put", "cas") & np.logical_not(refused)
+    return writes
 
 
 def _mark_hits(log: Log) -> Mask:
@@ -168,7 +170,9 @@ def _has_unwritten_versions(log: Log, codes: Codes) -> bool:
     known = _mark_writes(log) & is_given
     written = set(_zip_rows(known, history.key, codes))
     seen = set(_zip_rows(_mark_hits(log) & is_given, history.key, values, codes))
-    unwritten = Counter((key, value) for key, value, version in seen if (key, version) not in written)
+    unwritten: Counter[tuple[int, ...]] = Counter(
+        (key, value) for key, value, version in seen if (key, version) not in written
+    )
     if not unwritten:
         return False
     # each write without a version explains one, and so does an initial value
@@ -208,6 +212,23 @@ def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
     if not len(changes):
         return "watch" in history.functions
     return bool(changes.mean() >= _MOST) and not is_of_client
+
+
+def _fits_store(log: Log, numbers: Codes) -> bool:
+    """Return whether the numbers rise, and reads repeat those of earlier writes, also to other keys."""
+    history = log.history
+    writes, reads = _mark_writes(log) & (numbers > 0), log.mark_ok("get", "head") & (numbers > 0)
+    written, first = np.unique(numbers[writes], return_index=True)
+    if len(written) < max(_MIN_REVISIONS, _MOST * writes.sum()) or not _is_store_wide(log, numbers):
+        return False
+    repeating = reads & np.isin(numbers, written)
+    writers = np.flatnonzero(writes)[first[np.searchsorted(written, numbers[repeating])]]
+    return bool(
+        2 * repeating.sum() > reads.sum()
+        and (history.invoked[writers] < history.returned[repeating]).all()
+        and (history.key[writers] != history.key[repeating]).any()
+        and _measure_rises(history, numbers, writes | reads, by=0) >= _MOST
+    )
 
 
 def _pair_by_key(history: History, rows: Mask) -> tuple[Rows, Rows]:
