@@ -55,8 +55,7 @@ def write(
     """
     name = choose_output_format(path, format)
     module = format_module(name)
-    if history.versioned is not None and name == "jsonl" and history.metadata.initial is None:
-        history = history.versioned()
+    history = choose_reading(history, name)
     if history.watched is not None and name != "jsonl":
         history = _without_watched_details(history)
     history = _with_advice_to_convert_again(history)
@@ -78,6 +77,13 @@ def write(
     except OSError as error:
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
     return lost
+
+
+def choose_reading(history: History, format: str) -> History:
+    """Return the reading that is written in this format. Only the native one can declare a `versioned-kv`."""
+    if history.versioned is not None and format == "jsonl" and history.metadata.initial is None:
+        return history.versioned()
+    return history
 
 
 def _with_advice_to_convert_again(history: History) -> History:

@@ -21,7 +21,7 @@ from dscheck.common.report.tree import Row, Table
 from dscheck.common.text import Line
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
-from dscheck.histories.writing import choose_output_format, write
+from dscheck.histories.writing import choose_output_format, choose_reading, write
 
 
 def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) -> None:
@@ -68,6 +68,7 @@ def convert(
     with default_memory_limit():
         history = read_history(source, format_flag="--from", **options)
     with default_memory_limit(), options_as_flags("--to"):
+        history = choose_reading(history, choose_output_format(target, to))
         losses = _write(history, target, to, lossy, force)
     summary = f"{target}: {plural(len(history), 'operation')} of {history.name} ({history.format})"
     lines = [

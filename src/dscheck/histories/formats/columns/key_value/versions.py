@@ -21,7 +21,7 @@ from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.key_value.requests import parse_count, parse_tag
 from dscheck.histories.formats.columns.key_value.translation import UNSET
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import FAIL, NEVER, History
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import COMPOUND, NIL, Codes
 
@@ -162,17 +162,21 @@ def _get_values(log: Log) -> Codes:
 
 
 def _has_unwritten_versions(log: Log, codes: Codes) -> bool:
-    """Return whether reads have versions that no write of their key explains, as with a store's revision."""
+    """Return whether reads have versions that no earlier write of their key explains."""
     history, values, is_given = log.history, _get_values(log), (codes != NIL) & (codes != 0)
     if (log.mark_ok("get", "head") & ~_mark_hits(log) & is_given).any():
         return True
     writes = history.calls("put", "cas") & (history.outcome != FAIL)
     known = _mark_writes(log) & is_given
-    written = set(_zip_rows(known, history.key, codes))
-    seen = set(_zip_rows(_mark_hits(log) & is_given, history.key, values, codes))
-    unwritten: Counter[tuple[int, ...]] = Counter(
-        (key, value) for key, value, version in seen if (key, version) not in written
-    )
+    in_order = _zip_rows(known, history.key, codes, history.invoked)
+    first_written = {(key, version): start for key, version, start in reversed(in_order)}
+    reads = _zip_rows(_mark_hits(log) & is_given, history.key, values, codes, history.returned)
+    seen = {
+        (key, value, version)
+        for key, value, version, end in reads
+        if end < first_written.get((key, version), NEVER)
+    }
+    unwritten: Counter[tuple[int, ...]] = Counter((key, value) for key, value, _ in seen)
     if not unwritten:
         return False
     # each write without a version explains one, and so does an initial value
@@ -203,10 +207,24 @@ def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
     repeats += [True] * int(np.isin(codes[log.mark_ok("watch")], codes[writes]).sum())
     if not repeats or sum(repeats) < _MOST * len(repeats) or _has_unwritten_versions(log, codes):
         return False
-    if expected is not None:
-        return True
+    return expected is not None or _advances_with_writes(log, codes)
+
+
+def _advances_with_writes(log: Log, codes: Codes) -> bool:
+    """Return whether most writes have a new version, and not their client's or the one that they replace."""
+    history, values, is_given = log.history, _get_values(log), codes != NIL
+    writes, hits = _mark_writes(log) & is_given, _mark_hits(log) & is_given
+    earlier, later = _pair_by_key(history, writes | hits)
+    leads = (codes[later] - codes[earlier])[
+        writes[earlier] & hits[later] & (values[earlier] == values[later])
+    ]
+    if (leads == 1).sum() > (leads == 0).sum():
+        return False
     earlier, later = _pair_by_key(history, writes)
-    changes = (codes[earlier] != codes[later])[values[earlier] != values[later]]
+    # a text has a higher code if it first occurs later; a counter restarts at 0 or 1
+    may_fall = (history.invoked[later] < history.returned[earlier]) | (codes[later] <= 1)
+    is_new = np.where(may_fall, codes[earlier] != codes[later], codes[earlier] < codes[later])
+    changes = is_new[values[earlier] != values[later]]
     of_clients = set(_zip_rows(is_given, history.process, codes))
     is_of_client = log.table.has("process") and len(of_clients) == len(np.unique(history.process[is_given]))
     if not len(changes):
