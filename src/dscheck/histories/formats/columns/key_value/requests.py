@@ -44,6 +44,8 @@ def parse_count(cell: Any) -> int:
 def parse_tag(cell: Any) -> Any:
     """Parse a version. An ETag is the same with and without its quotes."""
     text = str(cell).strip().removesuffix(".0")
+    if text.isdecimal() and text[0] != "0":  # the common case, for speed
+        return int(text)
     if text.startswith(("W/", "[", "{")) or "," in text or text.lower() in ("true", "false", "-1"):
         raise ValueError(f"{text[:40]!r} is not one version or strong ETag")
     return parse_identifier(text.strip('"'))
