@@ -42,11 +42,11 @@ JOBS: Final = [
     Job("revisions-mixed", 250_000, f"{_REVISIONS} {_ALL_PARTS}"),
     Job("keys", 200_000, _BY_KEY),
     Job("keys-violated", 200_000, f"{_BY_KEY} {_BUG}"),
-    Job("keys-timeouts", 20_000, f"{_BY_KEY} {_TIMEOUTS}"),
+    *(Job("keys-timeouts", size, f"{_BY_KEY} {_TIMEOUTS}") for size in (20_000, 200_000)),
     Job("keys-timeouts-violated", 20_000, f"{_BY_KEY} {_TIMEOUTS} {_BUG}"),
     Job("ranges", 20_000, _RANGES),
     Job("ranges-violated", 20_000, f"{_RANGES} {_BUG}"),
-    Job("ranges-timeouts", 2_000, f"{_RANGES} {_TIMEOUTS}"),
+    Job("ranges-timeouts", 20_000, f"{_RANGES} {_TIMEOUTS}"),
     Job("ranges-timeouts-violated", 2_000, f"{_RANGES} {_TIMEOUTS} {_BUG}"),
 ]
 
@@ -62,7 +62,7 @@ def _generate(job: Job, size: int, folder: Path) -> Path:
 
 
 def _run_dscheck(path: Path) -> Run:
-    command = [sys.executable, "-m", "dscheck", "verify", str(path), "--time", "60s"]
+    command = [sys.executable, "-m", "dscheck", "verify", str(path), "--time", "20s"]
     printed, cost = measure(command, exit_codes=(0, 1, 2, 3))
     if f"{path.name} is not linearizable" in printed:
         return Run(False, cost)
