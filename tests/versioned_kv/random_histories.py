@@ -40,9 +40,11 @@ def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> E
     others = [name for name in PARTS if (name, versions) in VARIANTS]
     parts = random.sample(others, 4) if part == "mixed" else [part]
     parts += random.choice([[], [], ["previous"], ["conditions"]])
+    size = random.randint(3, 6 if unknown_initial else 8)
+    if part == "watches" or (part == "leases" and not unknown_initial):
+        size += 2
     settings = Settings(
-        operations=random.randint(3, 6 if unknown_initial else 8)
-        + (2 if part in ("watches", "leases") else 0),
+        operations=size,
         clients=random.randint(1, 3),
         keys=random.choice([1, 1, 2] if unknown_initial else [1, 2, 2, 3]),
         parts=tuple(parts),

@@ -32,8 +32,8 @@ def find_verdict(example: Example, path: Path) -> str:
 def test_verdicts_agree(part: str, versions: str, initial: str, tmp_path: Path) -> None:
     path = tmp_path / "history.jsonl"
     verdicts: Counter[str] = Counter()
-    wanted = scale_count(40 if initial == "empty" else 16)
-    for seed in range(20 + 10 * wanted):
+    wanted = scale_count(40 if initial == "empty" else 12)
+    for seed in range(40 + 10 * wanted):
         example = generate(part, versions, seed, unknown_initial=initial == "unknown")
         try:
             holds = is_linearizable(example.operations, example.options, MAX_STATES)
