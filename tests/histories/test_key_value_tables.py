@@ -37,6 +37,10 @@ TWINS = {
     "error": ("value,nx,error", "put,k,a,1, put,?,b,1,ConditionalCheckFailedException get,k,a,,", "k", "j"),
     "nil": ("value,nx,result", "set,k,a,NX,OK set,k,b,NX,? get,j,,,", "", "OK"),
     "xx": ("value,xx,result", "set,k,a,false,OK set,?,b,true,OK get,i,,false,", "k", "j"),
+    "applied": ("value,create_only,applied,error", "put,k,a,1,true, put,?,b,1,false, get,k,a,,,", "k", "j"),
+    "body": ("body,etag", "put,k,a,e1 put,k,b,e2 get,k,?", "b,e2", "a,e1"),
+    "persist": ("value,ex,reply", "SET,k,a,15,OK PERSIST,k,,,? PERSIST,k,,,0 GET,k,,,a", "1", "0"),
+    "inferred-outcome": ("value,ttl_s,code", "set,k,a,?,200 get,k,a,,200 get,k,,,404", "15", "60"),
     "setnx": ("value,result", "SETNX,k,a,1 SETNX,k,b,?", "0", "1"),
     "expected": ("value,expected,result", "cas,k,a,,true cas,k,b,a,true cas,k,c,a,?", "false", "true"),
     "pairs": ("value,result,etag", 'put,k,1,,e1 cas,k,"[1,2]",true,e2 cas,k,"[?,3]",false,', "1", "2"),
@@ -176,6 +180,11 @@ def test_the_plain_reading_remains(options: dict[str, Any], tmp_path: Path) -> N
 def test_other_columns_keep_their_doubts(header: str, rows: str, verdict: Verdict, tmp_path: Path) -> None:
     result = verify(write_table(tmp_path, f"value,etag,{header}", rows))
     assert (result.datatype, result.verdict) == ("versioned-kv", verdict)
+
+
+def test_a_conflict_may_be_a_refusal_or_a_failure(tmp_path: Path) -> None:
+    path = write_table(tmp_path, "value,nx,status", "put,k,a,1,conflict put,k,b,1,ok get,k,b,,ok")
+    assert (verify(path).verdict, verify(path, outcomes="conflict=fail").verdict) == (UNDECIDED, HOLDS)
 
 
 def test_a_short_lived_key_may_not_vanish_at_once(tmp_path: Path) -> None:

@@ -13,8 +13,8 @@ from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 
 _NAME_WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 STORE_ROLES: Final = {
-    "if_absent": "ifabsent ifnotexists nx",
-    "if_present": "ifpresent ifexists xx",
+    "if_absent": "ifabsent ifnotexists onlyifabsent createonly nx",
+    "if_present": "ifpresent ifexists onlyifpresent xx",
     "if_value": "ifvalue expected expectedvalue",
     "if_match": "ifmatch ifversion ifrevision ifgenerationmatch expectedversion expectedrevision "
     "expectedmodrevision expectedgeneration expectedetag",
@@ -23,13 +23,14 @@ STORE_ROLES: Final = {
     "mod_revision": "modrevision modrev",
     "create_revision": "createrevision",
     "writes": "",
-    "revision": "revision rev",
-    "previous": "prev previous prevvalue previousvalue",
-    "count": "deleted deletedcount numdeleted",
+    "revision": "revision rev headerrevision storerevision",
+    "succeeded": "succeeded applied swapped",
+    "previous": "prev previous prevvalue previousvalue oldvalue",
+    "count": "deleted deletedcount numdeleted rowsaffected",
     "lease": "lease leaseid",
     "prefix": "prefix",
     "limit": "limit maxkeys",
-    "keys": "keys listedkeys",
+    "keys": "keys listedkeys contents",
     "more": "more hasmore truncated istruncated",
     "watch": "watchid",
     "from_revision": "fromrevision startrevision",

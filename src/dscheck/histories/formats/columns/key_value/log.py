@@ -115,7 +115,7 @@ class Log:
         if meaning and rows.any():
             column = self.table.fields.get("outcome") or self.table.error_fields[0]
             words = column.words.take(self.returns[rows]).distinct
-            codes = [word for word in words if lookup_status(word) is Status.REJECTED]
+            codes = [word for word in words if lookup_status(word) in (Status.REJECTED, Status.NEGATIVE)]
             self.guesses += [Guess(f"{column.header} {word}", meaning) for word in codes]
             if not codes:
                 self.guesses.append(Guess("an error that names the condition", meaning))

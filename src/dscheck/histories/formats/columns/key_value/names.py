@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from dataclasses import replace
 from typing import Any, Final
 
+import numpy as np
+
 from dscheck.histories.formats.columns.fields import Field
-from dscheck.histories.formats.columns.mapping import STORE_ROLES, list_words
+from dscheck.histories.formats.columns.functions import returns_value
+from dscheck.histories.formats.columns.mapping import STORE_ROLES, assign_roles, list_words
 from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.formats.columns.table import Table
 
@@ -18,7 +22,7 @@ COMMANDS: Final = {
     "cas": "cas compareandset compareandswap",
     "delete": "delete del remove deleteobject",
     "list": "list range listobjects listobjectsv2",
-    "expire": "expire pexpire",
+    "expire": "expire pexpire touch persist",
     "grant": "grant leasegrant",
     "renew": "renew keepalive leasekeepalive",
     "revoke": "revoke leaserevoke",
@@ -34,7 +38,7 @@ TTL_UNITS: Final = {
 }
 """The unit that the last word of a header implies."""
 REPLY_ROLES: Final = split_words(
-    "version mod_revision create_revision writes revision previous count keys more change"
+    "version mod_revision create_revision writes revision succeeded previous count keys more change"
 )
 
 _ROLES: Final = {name: role for role, names in STORE_ROLES.items() for name in names.split()}
@@ -61,7 +65,28 @@ def find_candidates(table: Table) -> dict[str, list[Field]]:
         role = _guess_role(column.header)
         if role and role not in table.named and column.filled.any():
             candidates[role].append(column)
+    if "succeeded" in candidates and "succeeded" not in table.named:
+        is_of_reads = (candidates["succeeded"][0].filled & table.calls.mark(returns_value)).any()
+        if is_of_reads or len(candidates) == 1:  # then it is an outcome like any other
+            del candidates["succeeded"]
     return dict(candidates)
+
+
+def with_value_columns(table: Table) -> Table:
+    """Take `body` as the value and `reply` as the result, if most reads then return what was written."""
+    functions = table.calls.names.recode(lambda name: FUNCTIONS.get(simplify(name), ""))
+    is_get, is_put = (functions.map(name.__eq__, np.bool_) for name in ("get", "put"))
+    for index in table.roles.find_unused(table.roles.columns):
+        column = table.all_fields[index]
+        role = {"body": "value", "reply": "result"}.get(simplify(column.header))
+        if role is None or table.has(role) or role in table.named:
+            continue
+        written = set(map(str, (table.argument_field or column).cells.take(is_put).distinct))
+        found = column.cells.take(is_get & column.filled).recode(str).map(written.__contains__, np.bool_)
+        if 2 * found.sum() > len(found):
+            explicit = {**table.roles.explicit, role: column.header}
+            table = replace(table, roles=assign_roles(table.roles.headers, explicit))
+    return table
 
 
 def _guess_role(header: str) -> str:

@@ -15,7 +15,13 @@ from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
 from dscheck.histories.formats.columns.key_value import replies, requests, versions
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.names import FUNCTIONS, find_candidates, simplify
+from dscheck.histories.formats.columns.key_value.names import (
+    COMMANDS,
+    FUNCTIONS,
+    find_candidates,
+    simplify,
+    with_value_columns,
+)
 from dscheck.histories.formats.columns.key_value.translation import Details
 from dscheck.histories.formats.columns.mapping import STORE_ROLES
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
@@ -81,17 +87,21 @@ def recognise(table: Table) -> Recognised | None:
     """
     commands = table.calls.names.recode(simplify)
     unknown = sorted(set(commands.distinct) - FUNCTIONS.keys() - {""})
-    if unknown or not table.has("function", "key") or table.has("micro"):
-        if any(map(table.named.get, STORE_ROLES)):
-            problem = (
-                f"{unknown[0][:40]!r} is no command of a key-value store"
-                if unknown
-                else "each row needs a function and a key"
+    is_named = any(map(table.named.get, STORE_ROLES))
+    if not table.has("function", "key") or table.has("micro"):
+        if is_named:
+            raise HistoryError(
+                "each row needs a function and a key", fix="use {columns=function=...,key=...}"
             )
-            raise HistoryError(problem, fix="use {functions=} and {columns=}, or a mapping")
+        return None
+    is_store = "put" in map(FUNCTIONS.get, commands.distinct)
+    if unknown and not (is_named or (is_store and needs_versioned(table))):
         return None
     candidates = find_candidates(table)
-    if not candidates.keys() - {"change"} and not needs_versioned(table):
+    if unknown and (is_named or candidates.keys() - {"change"}):
+        fix = f"use a mapping, or {{functions=OLD=NEW}} if it is one of {', '.join(COMMANDS)}"
+        raise HistoryError(f"{unknown[0][:40]!r} is no command of a key-value table", fix=fix)
+    if unknown or not (candidates.keys() - {"change"} or needs_versioned(table)):
         return None
     if (
         table.has("ttl")
@@ -101,8 +111,10 @@ def recognise(table: Table) -> Recognised | None:
         header = table.roles.header("ttl")
         fix = f"if it is a duration, give the unit, as in {{columns=ttl={header}:s}}"
         raise HistoryError(f"{header} may be the time of expiry", fix=fix)
+    table = with_value_columns(table)
     has_values = any(map(table.has, VALUE_ROLES))
     schema = infer_schema(_with_plain_functions(table, commands, candidates))
+    schema = replace(schema, table=schema.table.without("ttl"))
     if schema.kind is RowKind.STEP:
         return None
     schema, cells = separate_watches(schema, parse_cells(schema))
@@ -124,7 +136,11 @@ def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[st
     renamed = {"cas": "put"} if candidates.keys() & {"if_value", "if_match"} else {}
     if not any(map(table.has, VALUE_ROLES)):
         renamed["get"] = "head"
-        roles = replace(table.roles, headers=[*table.roles.headers, "(none)"])
+        roles = replace(
+            table.roles,
+            headers=[*table.roles.headers, "(none)"],
+            explicit={**table.roles.explicit, "value": "(none)"},
+        )
         table = replace(table, roles=roles, columns=[*table.columns, Column.repeat(None, len(table.lines))])
         table = table.with_role("value", len(table.columns) - 1)
     functions = commands.recode(FUNCTIONS.get).recode(lambda name: renamed.get(name, name))
@@ -135,7 +151,13 @@ def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[st
             functions,
             is_range,
         )
-    return table.with_cells({"function": functions}).without("ttl", *STORE_ROLES)
+    table = table.with_cells({"function": functions})
+    flags = [
+        column.header for column in candidates.get("succeeded", ())
+    ]  # hidden from the search for outcomes
+    blank = Column.repeat(None, len(table.lines))
+    columns = [blank if column.header in flags else column.cells for column in table.all_fields]
+    return replace(table, columns=columns).without(*STORE_ROLES)
 
 
 def separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:

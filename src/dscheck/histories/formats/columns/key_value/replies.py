@@ -8,6 +8,7 @@ import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.cells import parse_identifier, parse_value
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
@@ -25,6 +26,8 @@ from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
 _REFUSAL: Final = r"^412\b|precondition.?failed|conditional.?check.?failed|condition.?not.?met|^not.stored$"
+_LIKELY_REFUSAL: Final = r"conflict|already.?exists|mismatch|failed.precondition"
+_NEEDING_A_TARGET: Final = ("expire", "renew", "revoke")
 _HTTP_SUCCESS: Final = r"^20[0146]$"
 _YES: Final = (True, 1, "OK", "ok", "STORED")
 _NO: Final = (False, 0, "NOT_STORED")
@@ -49,46 +52,75 @@ def _encode_flags(log: Log, flags: Mask) -> Codes:
 
 def read_refusals(log: Log) -> None:
     """Decide whether each call that the store may refuse has succeeded."""
-    history, replies = log.history, _get_replies(log)
-    is_conditional, needs_target = log.mark_arguments(*CONDITIONS), history.calls("expire", "renew", "revoke")
-    may_be_refused = is_conditional | needs_target
-    by_status = is_conditional & log.mark_statuses(_REFUSAL)
-    log.answer(by_status, "the condition was false")
-    is_missing = log.mark_meaning(Status.NOT_FOUND) & (
-        needs_target | log.mark_arguments("if_present", "if_version")
-    )
-    log.answer(is_missing)
-    by_status |= is_missing
-
+    is_conditional = log.mark_arguments(*CONDITIONS)
+    may_be_refused = is_conditional | log.history.calls(*_NEEDING_A_TARGET)
+    by_status = _read_refusing_statuses(log)
     rows = log.mark_ok("put", "cas", "expire", *LEASE_FUNCTIONS) | (log.mark_ok("delete") & is_conditional)
     rows &= ~by_status
-    yes, no, is_nil = _mark_replies(log, _YES), _mark_replies(log, _NO), replies == NIL
-    fix = "write true or false; if it is a version or the previous value, name the column with {columns=}"
-    if log.is_result_shared("version", "mod_revision", "revision", "previous"):
-        yes, no, is_nil = np.zeros_like(rows), np.zeros_like(rows), rows
-    log.require(rows & ~(yes | is_nil | (no & may_be_refused)), "the result is not understood", fix)
-    if not (rows & (replies == 1)).any():
-        is_redis = log.mark_commands("setnx", "expire", "pexpire")
-        log.require(rows & (replies == 0) & ~is_redis, "the result 0 may mean success or refusal", fix)
-    is_silent = rows & may_be_refused & is_nil & ~log.mark_statuses(_HTTP_SUCCESS) & ~history.calls("cas")
-    puts = rows & history.calls("put")
-    if (puts & yes).any() and not (puts & is_nil & ~is_conditional).any():
-        is_nil_reply = is_silent & puts & log.mark_arguments("if_absent", "if_present")
-        if is_nil_reply.any():
-            log.guesses.append(Guess("nil from a conditional write", "the condition was false"))
-        no, is_silent = no | is_nil_reply, is_silent & ~is_nil_reply
+    yes, no = _read_acknowledgements(log, rows)
+    problem = "the call was refused, but has no condition"
+    log.require(no & ~may_be_refused, problem, "name its column, as in {columns=if_absent=...}")
     succeeded = _encode_flags(log, ~(by_status | no))
     log.details.results.add("succeeded", by_status | (rows & may_be_refused), succeeded)
 
-    is_unsuccessful = (
-        by_status | (history.outcome == FAIL) | log.mark_meaning(Status.REJECTED, Status.NEGATIVE)
+    # PERSIST also returns 0 for a key without a time to live, so that is no refusal
+    no_ops = np.flatnonzero(no & log.mark_commands("persist")).tolist()
+    log.details.dropped += no_ops
+    log.omissions.append(count_omission(len(no_ops), "row", "PERSIST without an effect"))
+
+    is_silent = (
+        rows & may_be_refused & ~(yes | no | log.mark_statuses(_HTTP_SUCCESS) | log.history.calls("cas"))
     )
-    if (is_conditional & is_unsuccessful).any() or log.is_named(*_CONDITION_ROLES):
+    if (is_conditional & by_status).any() or log.is_named(*_CONDITION_ROLES):
         is_silent &= ~is_conditional
-    remedy = "record true or false as the result of each"
+    if (by_status & ~is_conditional).any():
+        is_silent &= is_conditional
+    cause = "calls that may have been refused, since the log shows no refusal"
+    log.suspect("succeeded", is_silent, cause, "record true or false as the result of each")
+
+
+def _read_refusing_statuses(log: Log) -> Mask:
+    """Return a mask of the calls whose status or error is a refusal, and make them ok."""
+    is_conditional = log.mark_arguments(*CONDITIONS)
+    is_certain = is_conditional & log.mark_statuses(_REFUSAL)
+    log.answer(is_certain, "the condition was false")
+    needs_target = log.history.calls(*_NEEDING_A_TARGET) | log.mark_arguments("if_present", "if_version")
+    is_missing = needs_target & log.mark_meaning(Status.NOT_FOUND)
+    log.answer(is_missing)
+    is_likely = log.mark_statuses(_LIKELY_REFUSAL) | log.mark_meaning(Status.NEGATIVE)
+    is_likely &= is_conditional & (log.history.outcome == FAIL) & ~log.mark_statuses(r"\b409\b")
+    log.answer(is_likely, "the condition was probably false")
+    remedy = f"if not, write precondition_failed; if so, use {format_option('outcomes', 'STATUS=fail')}"
     log.suspect(
-        "succeeded", is_silent, "calls that may have been refused, since the log shows no refusal", remedy
+        "succeeded", is_likely, "writes that may have failed although their condition was true", remedy
     )
+    return is_certain | is_missing | is_likely
+
+
+def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
+    """Return masks of those `rows` whose reply says that they succeeded, and that they did not."""
+    replies, code = _get_replies(log), log.history.values.code
+    if log.is_result_shared("version", "mod_revision", "revision", "previous"):
+        rows = np.zeros_like(rows)
+    yes, no, is_nil = (rows & _mark_replies(log, words) for words in (_YES, _NO, (None,)))
+    fix = "write true or false; if it is a version or the previous value, name the column with {columns=}"
+    log.require(rows & ~(yes | no | is_nil), "the result is not understood", fix)
+    if not (rows & (replies == 1)).any():
+        is_redis = log.mark_commands("setnx", "expire", "pexpire", "persist")
+        log.require(rows & (replies == 0) & ~is_redis, "the result 0 may mean success or refusal", fix)
+    puts, has_flag = log.history.calls("put"), log.mark_arguments("if_absent", "if_present")
+    if (puts & yes).any() and (puts & is_nil).any() and has_flag[puts & is_nil].all():
+        log.guesses.append(Guess("nil from a conditional write", "the condition was false"))
+        no |= puts & is_nil
+    for column in log.candidates.get("succeeded", ()):
+        flags = log.encode(log.align(column, "succeeded", *log.history.functions), parse_flag)
+        is_false = (flags == code(False)) & (log.history.outcome == OK)
+        yes, no = yes | (flags == code(True)), no | is_false
+        log.use(column, "succeeded")
+        if not (log.table.headers("outcome", "error") or log.is_named("succeeded")):
+            remedy = f"if it is a refusal, use {format_option('columns', f'succeeded={column.header}')}"
+            log.suspect("succeeded", is_false, f"false in {column.header}, which may be a timeout", remedy)
+    return yes, no
 
 
 def read_existence(log: Log) -> None:
@@ -147,8 +179,12 @@ def read_previous(log: Log, column: Field, role: str) -> None:
     rows = log.mark_ok(*functions) & np.isin(history.function, history.function[codes != NIL])
     if not log.is_named(role):
         rows &= log.details.results.get("succeeded", UNSET) != history.values.code(False)
-        remedy = f"if they mean absent, use {format_option('columns', f'previous={column.header}')}"
+        remedy = (
+            f"if the store returned each cell, use {format_option('columns', f'previous={column.header}')}"
+        )
         log.suspect(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)
+        if "old" in column.names:
+            log.suspect(role, rows, f"the column {column.header}, which may be from an earlier read", remedy)
         rows &= (codes != NIL) | ~history.calls("watch")
     log.details.results.add(role, rows, Maps(value=codes).encode(rows, history.values))
     log.use(column, role)
@@ -245,7 +281,7 @@ def read_events(log: Log) -> None:
         responses[row] = []
         if last is not None and revisions[last] == revisions[row]:
             responses[row] = responses.pop(last)
-            log.details.merged.append(last)
+            log.details.dropped.append(last)
         responses[row].append(values.value(int(events[row])))
     events[list(responses)] = list(map(values.code, responses.values()))
     for name in results:

@@ -24,7 +24,9 @@ from dscheck.histories.values import NIL, Codes
 
 CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 LEASE_FUNCTIONS: Final = ("grant", "renew", "revoke")
-EXPIRING_COMMANDS: Final = {"setex": "s", "expire": "s", "psetex": "ms", "pexpire": "ms"}
+EXPIRING_COMMANDS: Final = {"setex": "s", "expire": "s", "psetex": "ms", "pexpire": "ms", "leasegrant": "s"}
+"""The commands that need a time to live, with its unit."""
+_COMMAND_UNITS: Final = {**EXPIRING_COMMANDS, "leasekeepalive": "s"}
 _MAX_TTL_SECONDS: Final = 10**9
 """A larger number may be the time of expiry instead."""
 
@@ -75,7 +77,7 @@ def read_flag(log: Log, column: Field, role: str) -> None:
 
 def read_if_value(log: Log, column: Field, role: str) -> None:
     column = log.align(column, role, "put", "delete")
-    if "value" not in column.names and not log.is_named(role):
+    if "value" not in column.names and not log.is_named(role) and "if_match" not in log.candidates:
         may_be_version = bool(log.candidates.keys() & {"version", "mod_revision", "revision"})
         log.require(column.filled & may_be_version, f"{column.header} may be a value or a version")
     codes = encode_stored_values(log, column, role)
@@ -103,7 +105,7 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
         raise HistoryError(f"{column.header} needs times with a unit", fix=fix)
     unit = log.table.roles.units.get(role) if log.is_named(role) else None
     unit = unit or TTL_UNITS.get("".join(list_words(column.header)[-1:]))
-    units = log.commands.recode(lambda command: unit or EXPIRING_COMMANDS.get(command))
+    units = log.commands.recode(lambda command: unit or _COMMAND_UNITS.get(command))
     pairs = combine(lambda cell, unit: (cell, unit) if cell else None, column.cells.recode(_to_text), units)
     try:
         codes = log.encode(column.with_cells(pairs), lambda pair: _parse_seconds(*pair))
@@ -173,9 +175,9 @@ read_from_revision: Final = partial(
 def check_requests(log: Log) -> None:
     """Raise HistoryError if a call lacks something that its command needs, or has more than was read."""
     history, has = log.history, log.mark_arguments
-    fix = "name its column, as in {columns=ttl=...:s}"
+    fix = "name its column, as in {columns=ttl=...:s}; then an empty cell means no expiry"
     log.require(
-        log.mark_commands(*EXPIRING_COMMANDS, "grant", "leasegrant") & ~has("ttl"),
+        log.mark_commands(*EXPIRING_COMMANDS, "grant", "touch") & ~has("ttl") & (not log.is_named("ttl")),
         "the row has no time to live",
         fix,
     )

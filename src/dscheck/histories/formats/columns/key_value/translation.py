@@ -58,8 +58,8 @@ class Details:
     arguments: Maps = field(default_factory=Maps)
     results: Maps = field(default_factory=Maps)
     uncertainties: list[Uncertainty] = field(default_factory=list)
-    merged: list[int] = field(default_factory=list)
-    """The watch events that are a part of a later row's response."""
+    dropped: list[int] = field(default_factory=list)
+    """The rows that are no operations, such as an event that is a part of a later row's response."""
     options: dict[str, Any] = field(default_factory=dict)
     """The options of the data type."""
 
@@ -127,6 +127,6 @@ def _translate(plain: History, details: Details) -> History:
         other_readings=None,
         suspects=(),
     )
-    if not details.merged:
+    if not details.dropped:
         return history
-    return renumber_positions(select_rows(history, np.delete(np.arange(len(plain)), details.merged)))
+    return renumber_positions(select_rows(history, np.delete(np.arange(len(plain)), details.dropped)))

@@ -80,7 +80,7 @@ def read_version(log: Log, column: Field, role: str) -> None:
     has_revisions = "versions" in log.details.options
     if role == "version" and log.has_versions:
         raise HistoryError(f"{column.header} is a second column of versions", fix="name only one")
-    if role == "revision" and (log.is_named(role) or has_revisions):
+    if role == "revision" and (log.is_named(role) or has_revisions or column.names & {"header", "store"}):
         _add_store_revisions(log, column, codes)
     elif log.is_named(role):
         _add_entry_versions(log, column, codes, role)
