@@ -77,3 +77,15 @@ def test_a_watch_stays_whole_if_it_overlaps_the_calls_of_its_client() -> None:
         ]
 
     assert verify([{"at": at} for at in range(3)], mapping=operations).verdict is Verdict.HOLDS
+
+
+def test_an_unread_namespace_may_explain_a_range() -> None:
+    calls = [PUTS[0], ("range", {"prefix": ""}, [])]
+
+    @mapping(datatype="versioned-kv")
+    def operation(record: Any) -> Op:
+        return Op(*calls[record["at"]], invoked=record["at"], returned=record["at"])
+
+    records = [{"at": 0, "bucket": "a"}, {"at": 1, "bucket": "b"}]
+    assert verify(records, mapping=operation).verdict is Verdict.UNDECIDED
+    assert verify(records, mapping=operation, ignore="bucket").verdict is Verdict.VIOLATED

@@ -20,6 +20,7 @@ from dscheck.histories.unused_columns.sample import (
     is_default,
 )
 from dscheck.histories.unused_columns.ties import CONCLUSIVE, SUGGESTIVE, Tie, estimate_chance, split_keys
+from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 
 _MOST: Final = 0.75
@@ -75,7 +76,11 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if topic is not Topic.SCOPE and crossings > max(_SEVERAL, (1 - _MOST) * len(trials)):
         return  # the history would not pass with such keys either
     chance = _estimate_coincidence(trials, sample) if _is_interleaved(sample) else 1.0
-    if topic is not Topic.CONTEXT or chance < CONCLUSIVE:
+    if sample.history.metadata.datatype == "versioned-kv" and (sample.history.key == NIL).any():
+        if topic is not Topic.CONTEXT:  # no reading can split the keys within arguments and results
+            everything = np.ones(len(sample.history), np.bool_)
+            yield Tie(phrase="may be a part of the key", may_hide=topic is Topic.SCOPE, affected=everything)
+    elif topic is not Topic.CONTEXT or chance < CONCLUSIVE:
         reading = partial(split_keys, sample.column, sample.codes)
         yield Tie(
             phrase="may be a part of the key",
