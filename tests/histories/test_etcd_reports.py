@@ -63,6 +63,13 @@ def test_a_wrong_revision_is_cited_with_its_file(etcd, tmp_path, write, revision
     assert verify(tmp_path, model="kv").verdict is Verdict.HOLDS
 
 
+@pytest.mark.parametrize("levels", [["sequential"], ["linearizable", "sequential"]])
+def test_other_levels_do_not_hide_a_wrong_revision(etcd, tmp_path, levels):
+    assert verify(etcd.write(tmp_path), consistency=levels).verdict is Verdict.HOLDS
+    etcd.read("a")["Output"]["Revision"] = 2
+    assert verify(etcd.write(tmp_path), consistency=levels).verdict is Verdict.UNDECIDED
+
+
 def test_a_watch_response_is_cited_with_its_own_line(etcd, tmp_path):
     etcd.watch(2, etcd.events(3))
     assert "line 10 of client-3/watch.json" in str(verify(etcd.write(tmp_path, indent=2)))

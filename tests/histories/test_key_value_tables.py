@@ -26,6 +26,12 @@ TWINS = {
         "e1",
         "e2",
     ),
+    "placeholder": (
+        "value,if_match,etag,status",
+        "put,k,a,-,e1,200 get,k,a,-,N/A,200 put,k,b,e1,e2,200 put,k,c,?,-,412",
+        "e1",
+        "e2",
+    ),
     "if-match-404": (
         "value,if_match,etag,status",
         "put,k,a,,e1,200 put,?,b,e1,,404 get,k,a,,e1,200",
@@ -110,6 +116,7 @@ def test_twins_have_their_verdicts_also_after_conversion(name: str, tmp_path: Pa
         ("value,ttl_s", "put,k,a,15 get,k,a,15 get,k,a,15"),
         ("value,lease", "put,k,a,30 get,k,a,"),
         ("value,expected", "put,k,a, get,k,a,a"),
+        ("value,expected", "put,k,a,a put,k,b,b get,k,b,"),
         ("value,nx,result", "put,k,a,1,0 get,k,,,a"),
     ],
 )
@@ -126,6 +133,7 @@ def test_an_uncertain_column_is_not_used(header: str, rows: str, tmp_path: Path)
         ("value,version", "put,k,a,7 get,k,a,7 put,k,b,5", "version=version", HOLDS),
         ("value,ttl", "put,k,a,15 get,k,a, get,k,,", "ttl=ttl:s", HOLDS),
         ("value,nx", "put,k,a,true put,k,b,true get,k,a,", "if_absent=nx", VIOLATED),
+        ("value,etag", "put,k,a,x put,k,b,x get,k,b,x", "version=etag", VIOLATED),
         ("value,c7", "put,k,a,true put,k,b,true get,k,b,", "if_absent=c7", VIOLATED),
         ("value,prev", "put,k,a, put,k,b,a put,k,c,", "previous=prev", VIOLATED),
         ("value,result", "SET,k,a,OK GET,k,,a DEL,k,,1 DEL,k,,1", "result=result,count=result", VIOLATED),

@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import current_thread, main_thread
 from typing import Any, Final
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible, reraise_interrupt
@@ -46,6 +46,7 @@ from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
+from dscheck.histories.accounting import with_account
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
@@ -141,10 +142,14 @@ def run(
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
             use_own_functions(has_undeclared_functions(request.model)),
         ):
-            history = _choose_reading(to_history(source, **request.reader_options), request)
+            original = to_history(source, **request.reader_options)
+            history = _choose_reading(original, request)
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
     on_read(history)
+    is_values_only = history.format == "etcd" and history.metadata.datatype != "versioned-kv"
+    if is_values_only and request.model is None and original.versioned:
+        history = _doubt_revisions(history, original.versioned(), request, clock)
     try:
         request, form = _load_model(history, request, clock)
     except LimitReached as reached:
@@ -172,6 +177,18 @@ def _choose_reading(history: History, request: Request) -> History:
     else:
         is_wanted = name == "versioned-kv"
     return history.versioned() if is_wanted else replace(history, versioned=None)
+
+
+def _doubt_revisions(values: History, versioned: History, request: Request, clock: Budget) -> History:
+    """Add a doubt to the values of an etcd report, unless the whole report is linearizable."""
+    request = replace(request, consistency=(), initial=None, allow_vacuous=True)
+    if _check(versioned, request, clock, all_arguments=False).verdict is Verdict.HOLDS:
+        return values
+    whole, plain = format_option("model", "versioned-kv"), format_option("model", "kv")
+    remedy = f"check linearizability with {whole}, or only the values with {plain}"
+    reason = "no linearization was found that explains them"
+    doubt = Omission("revisions and conditions", len(versioned), reason, remedy, may_hide_violation=True)
+    return with_account(values, left_out=[doubt], warn=False)
 
 
 def _check(history: History, request: Request, clock: Budget, *, all_arguments: bool) -> Verification:

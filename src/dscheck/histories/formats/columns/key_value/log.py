@@ -22,6 +22,8 @@ from dscheck.histories.values import NIL, Codes
 
 _DEFAULTS: Final = ("", "0", "false", "[]")
 """What loggers write for a field that a function does not have."""
+_PLACEHOLDERS: Final = ("-", "n/a", "unknown")
+"""What they write for a version that is not there."""
 
 
 @dataclass
@@ -92,6 +94,9 @@ class Log:
         """Return the cell of each operation. Raises HistoryError if another function than these has one."""
         own, other = (self.returns, self.calls) if role in REPLY_ROLES else (self.calls, self.returns)
         fits = self.history.calls(*functions)
+        if role in ("version", "if_match", "if_none_match"):
+            is_placeholder = column.cells.map(lambda cell: str(cell).lower() in _PLACEHOLDERS, np.bool_)
+            column = column.with_cells(column.cells.replace(is_placeholder, MISSING))
         is_shared = any(one.header == column.header for one in self.table.fields.values())
         if not is_shared:
             is_set = ~column.words.map(_DEFAULTS.__contains__, np.bool_) & column.filled

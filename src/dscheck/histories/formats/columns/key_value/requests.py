@@ -81,8 +81,11 @@ def read_if_value(log: Log, column: Field, role: str) -> None:
         may_be_version = bool(log.candidates.keys() & {"version", "mod_revision", "revision"})
         log.require(column.filled & may_be_version, f"{column.header} may be a value or a version")
     codes = encode_stored_values(log, column, role)
+    is_given = codes != NIL
+    if not log.is_named(role) and (codes == log.history.argument)[is_given].all():
+        log.require(is_given, f"{column.header} only repeats the written value")
     is_cas = log.mark_commands(*COMMANDS["cas"].split()) & ~log.mark_arguments(*CONDITIONS)
-    log.details.arguments.add(role, (codes != NIL) | is_cas, codes)
+    log.details.arguments.add(role, is_given | is_cas, codes)
     log.use(column, role)
 
 

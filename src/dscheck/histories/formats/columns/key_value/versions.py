@@ -203,6 +203,9 @@ def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
             return False
         repeats += are_known.tolist()
     if is_evident:
+        if expected is None and len(written) > 1 and len(np.unique(codes[is_given])) == 1:
+            remedy = f"if the store returned it, use {format_option('columns', 'version=...')}"
+            log.suspect("version", is_given, "a constant version, which may be a placeholder", remedy)
         return 2 * sum(repeats) >= len(repeats)
     repeats += [True] * int(np.isin(codes[log.mark_ok("watch")], codes[writes]).sum())
     if not repeats or sum(repeats) < _MOST * len(repeats) or _has_unwritten_versions(log, codes):
