@@ -25,7 +25,10 @@ impl Cell {
             Lifetime::Lease(lease) => -3 - i64::from(lease),
         };
         let Entry([exists, value, version, created, writes]) = self.entry;
-        fingerprint(&[key.into(), exists, value, version, created, writes, lifetime, self.constraints.into()])
+        // The only write of a value may still follow an initial entry that has this value too.
+        let is_initial = exists != 0 && self.writer == Origin::Initial;
+        let name = 2 * i64::from(key) + i64::from(is_initial);
+        fingerprint(&[name, exists, value, version, created, writes, lifetime, self.constraints.into()])
     }
 }
 

@@ -21,14 +21,14 @@ const PATIENCE: u64 = 200_000;
 const STEPS_PER_OPERATION: u64 = 20;
 /// The pending operations that a focused search considers.
 const WIDTH: u64 = 256;
-/// The keys onto which a component is projected.
-const PROJECTIONS: u64 = 4;
+/// The operations that are scanned for projections; each projection scans the whole component.
+const PROJECTED_OPERATIONS: u64 = 1_000_000;
 
 pub enum Decision {
     Holds,
     /// The most relevant conflict is first.
     Violated(Vec<Conflict>),
-    /// Each key is linearizable by itself. All together are not, unless initial entries shared a lease.
+    /// Each key is linearizable. No order was found for all together, but initial entries may share a lease.
     DependsOnInitialLeases,
 }
 
@@ -44,6 +44,7 @@ pub fn check(compiled: &Compiled, budget: &Budget) -> Result<Decision, StopReaso
     };
     let mut components: Vec<_> =
         groups.into_iter().map(|operations| Component { operations, open_keys: None }).collect();
+    components.sort_by_key(|component| component.operations.len()); // a small one has a simpler witness
     let mut checker = Checker { schema, cells: Cells::new(schema), effort: 1, budget };
     while !components.is_empty() {
         for mut component in std::mem::take(&mut components) {
@@ -83,8 +84,13 @@ impl Checker<'_> {
             Ok(observations) => Problem { schema, versions, operations, observations },
             Err(conflict) => return Ok(Some(Decision::Violated(vec![conflict]))),
         };
-        let (mut verdict, mut conflicts) =
-            self.search(&problem, Strategy::Focused((self.effort * WIDTH) as usize))?;
+        let width = (self.effort * WIDTH) as usize;
+        let (mut verdict, mut conflicts) = self.search(&problem, Strategy::Focused(width))?;
+        if verdict == Verdict::GaveUp && versions == Versions::Consecutive {
+            let (repaired, mut more) = self.search(&problem, Strategy::Repairing(width))?;
+            more.truncate(1);
+            (verdict, conflicts) = (repaired, [more, conflicts].concat());
+        }
         if verdict == Verdict::Holds {
             return Ok(Some(Decision::Holds));
         }
@@ -102,8 +108,9 @@ impl Checker<'_> {
         let may_share_lease = versions.are_revisions() && !schema.starts_empty && !schema.leased.is_empty();
         Ok(match verdict {
             Verdict::Holds => Some(Decision::Holds),
-            Verdict::Violated if may_share_lease && count_keys(schema, operations) > 1 => {
-                open_keys.is_empty().then_some(Decision::DependsOnInitialLeases)
+            _ if may_share_lease && count_keys(schema, operations) > 1 => {
+                let is_last_round = verdict == Verdict::Violated || self.effort > GROWTH;
+                (is_last_round && open_keys.is_empty()).then_some(Decision::DependsOnInitialLeases)
             }
             Verdict::Violated => Some(Decision::Violated(conflicts)),
             Verdict::GaveUp | Verdict::Inconclusive => None,
@@ -121,7 +128,9 @@ impl Checker<'_> {
         open_keys.sort_unstable_by_key(|&key| {
             (conflicts.iter().take_while(|one| one.key != Some(key)).count(), key)
         });
-        let count = open_keys.len().min((self.effort * PROJECTIONS) as usize);
+        let count = open_keys
+            .len()
+            .min(2 + (self.effort * PROJECTED_OPERATIONS) as usize / problem.operations.len().max(1));
         for key in open_keys.drain(..count).collect::<Vec<_>>() {
             self.budget.poll()?;
             let projection = project(self.schema, problem.operations, key);
@@ -140,7 +149,8 @@ impl Checker<'_> {
         problem: &Problem,
         strategy: Strategy,
     ) -> Result<(Verdict, Vec<Conflict>), StopReason> {
-        let size = if matches!(strategy, Strategy::Focused(_)) { 0 } else { problem.operations.len() as u64 };
+        let is_proof = matches!(strategy, Strategy::Relaxed | Strategy::Complete);
+        let size = if is_proof { problem.operations.len() as u64 } else { 0 };
         let patience = self.effort.saturating_mul(PATIENCE + STEPS_PER_OPERATION * size);
         search(problem, &mut self.cells, strategy, patience, self.budget)
     }

@@ -19,6 +19,8 @@ pub enum Kind {
     ReusedTag,
     /// Its revision is too small, after `other` showed the revision `code`.
     OldRevision,
+    /// As `OldRevision`, but found before it runs, when `other` tries to make the revision `code`.
+    Overtaken,
     /// It and `other` both made the revision `code`.
     SharedRevision,
     /// It needs the revision `code`, which nothing can make now. `other` made the one before.
@@ -66,8 +68,11 @@ impl Conflict {
         Conflict { key: Some(key), ..self }
     }
 
-    /// Whether the subject may only be waiting for its turn in the order of revisions.
+    /// Whether an operation may only be waiting for its turn in the order of revisions.
     pub fn is_out_of_turn(&self) -> bool {
-        matches!(self.kind, Kind::MissingRevision | Kind::SharedRevision | Kind::WrongChange)
+        matches!(
+            self.kind,
+            Kind::Overtaken | Kind::MissingRevision | Kind::SharedRevision | Kind::WrongChange
+        )
     }
 }

@@ -28,6 +28,8 @@ pub struct Revision {
     pub is_owned: bool,
     /// Its part of `Observations::changes`.
     pub changes: Range<usize>,
+    /// Its part of `Observations::returners`.
+    pub returners: Range<usize>,
 }
 
 #[derive(Default)]
@@ -40,6 +42,8 @@ pub struct Observations<'a> {
     /// This and the lists below are sorted by revision.
     pub revisions: Vec<Revision>,
     pub changes: Vec<(Event, Origin)>,
+    /// The indexes of the operations that returned a revision.
+    pub returners: Vec<u32>,
     /// The numbers that the history compares a revision with. It cannot distinguish those between two of them.
     mentions: Vec<i64>,
     past_reads: Vec<(i64, Origin, &'a [Step])>,
@@ -212,12 +216,30 @@ impl<'a> Observations<'a> {
         let mut last_reads: FastMap<Key, Entry> = FastMap::default();
         for operation in operations {
             let origin = operation.origin;
-            visit_steps(leading_reads(operation), &mut |step| {
-                let Step::Read(key, entry) = *step else { return };
-                let Some(revision) = entry.get(Field::Version) else { return };
-                if last_reads.insert(key, entry) != Some(entry) {
-                    self.changes.push((Event { revision, key, entry, previous: Entry::ANY }, origin));
+            // What a transaction reads of its own writes need not be their final result.
+            let (steps, end) = match operation.revision {
+                Some(revision) if !operation.is_read_only() => (&operation.steps[..], revision),
+                _ => (leading_reads(operation), UNKNOWN),
+            };
+            let mut add_read = |key, entry: Entry| {
+                let last = last_reads.insert(key, entry).unwrap_or(Entry::ANY);
+                let (version, created) = (entry[Field::Version], entry[Field::Created]);
+                let mut add = |revision, entry| {
+                    self.changes.push((Event { revision, key, entry, previous: Entry::ANY }, origin))
+                };
+                if version < end && entry != last {
+                    add(version, entry);
                 }
+                if created < end.min(version) && created != last[Field::Created] {
+                    add(created, Entry::PRESENT);
+                }
+            };
+            visit_steps(steps, &mut |step| match step {
+                Step::Read(key, entry) => add_read(*key, *entry),
+                Step::Watch(response) => {
+                    response.events.iter().for_each(|event| add_read(event.key, event.previous))
+                }
+                _ => {}
             });
             for step in &operation.steps {
                 match step {
@@ -239,21 +261,30 @@ impl<'a> Observations<'a> {
     }
 
     fn index_revisions(&mut self, operations: &[&Operation]) -> Result<(), Conflict> {
-        let returned =
-            operations.iter().filter_map(|one| Some((one.revision?, !one.always_writes(), one.origin)));
-        let mut shown: Vec<_> = returned
-            .chain(self.changes.iter().map(|&(event, origin)| (event.revision, true, origin)))
-            .collect();
+        let returned = (0..)
+            .zip(operations)
+            .filter_map(|(index, one)| Some((one.revision?, !one.always_writes(), one.origin, Some(index))));
+        let changed = self.changes.iter().map(|&(event, origin)| (event.revision, true, origin, None));
+        let mut shown: Vec<_> = returned.chain(changed).collect();
         shown.sort_unstable();
         let mut start = 0;
         for group in shown.chunk_by(|first, second| first.0 == second.0) {
-            let (number, is_observer, shown_by) = group[0];
-            if let Some(&(_, false, second_writer)) = group.get(1) {
+            let (number, is_observer, shown_by, _) = group[0];
+            if let Some(&(_, false, second_writer, _)) = group.get(1) {
                 return Err(Conflict::new(Kind::SharedRevision, second_writer).against(shown_by, number));
             }
             let end = start
                 + self.changes[start..].iter().take_while(|(event, _)| event.revision == number).count();
-            self.revisions.push(Revision { number, shown_by, is_owned: !is_observer, changes: start..end });
+            let first_returner = self.returners.len();
+            self.returners.extend(group.iter().filter_map(|&(.., index)| index));
+            let returners = first_returner..self.returners.len();
+            self.revisions.push(Revision {
+                returners,
+                number,
+                shown_by,
+                is_owned: !is_observer,
+                changes: start..end,
+            });
             start = end;
         }
         Ok(())

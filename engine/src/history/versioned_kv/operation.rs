@@ -139,8 +139,12 @@ pub enum Step {
     Read(Key, Entry),
     /// None of these keys exists.
     Absent(Span),
-    /// The number of these keys that exist is in this range.
-    Count(Vec<Span>, Range<i64>),
+    /// The number of these keys that exist is `allowed`. Unless `is_closed`, it includes keys without a cell.
+    Count {
+        spans: Vec<Span>,
+        allowed: Range<i64>,
+        is_closed: bool,
+    },
     /// Whether all comparisons are true.
     Guard(Vec<Comparison>, bool),
     /// The store's revision is at least this.
@@ -151,7 +155,7 @@ pub enum Step {
     Past(i64, Vec<Step>),
     /// Likewise, it is checked at each of its revisions.
     Watch(Box<Response>),
-    /// The branches of a transaction whose result is unknown.
+    /// Two ways in which the call may have run, such as the branches of a pending transaction.
     Either(Vec<Step>, Vec<Step>),
     Put {
         key: Key,
@@ -191,7 +195,7 @@ impl Step {
             | Step::Expire(key, _)
             | Step::Compact(key, _) => visit(only(*key)),
             Step::Absent(span) | Step::Delete(span) => visit(span.clone()),
-            Step::Count(spans, _) => spans.iter().cloned().for_each(visit),
+            Step::Count { spans, .. } => spans.iter().cloned().for_each(visit),
             Step::Watch(response) => response.keys.iter().cloned().for_each(visit),
             Step::Guard(comparisons, _) => comparisons.iter().for_each(|one| visit(only(one.key))),
             Step::Reached(_) | Step::NotReached(_) | Step::Past(..) | Step::Either(..) => {}

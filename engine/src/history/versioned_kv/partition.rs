@@ -88,7 +88,7 @@ fn project_steps(steps: &[Step], cells: &[Key]) -> Vec<Step> {
         Step::Absent(span) => span.contains(&key).then(|| Step::Absent(only(key))),
         Step::Delete(span) if span.len() == 1 => is_kept(&span.start).then(|| step.clone()),
         Step::Delete(span) => span.contains(&key).then(|| Step::Delete(only(key))),
-        Step::Count(..) | Step::NotReached(_) => None,
+        Step::Count { .. } | Step::NotReached(_) => None,
         Step::Reached(_) => Some(step.clone()),
         Step::Guard(comparisons, is_true) => {
             let kept: Vec<_> = comparisons.iter().filter(|one| one.key == key).copied().collect();
@@ -108,7 +108,8 @@ fn project_steps(steps: &[Step], cells: &[Key]) -> Vec<Step> {
             }))
         }),
         Step::Either(first, second) => {
-            Some(Step::Either(project_steps(first, cells), project_steps(second, cells)))
+            let (first, second) = (project_steps(first, cells), project_steps(second, cells));
+            (!first.is_empty() || !second.is_empty()).then_some(Step::Either(first, second))
         }
     };
     let kept: Vec<Step> = steps.iter().filter_map(project_step).collect();

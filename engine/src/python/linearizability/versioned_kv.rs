@@ -11,7 +11,7 @@ use crate::history::reading::{FAIL, INFO};
 use crate::history::versioned_kv::check::{Decision, check};
 use crate::history::versioned_kv::compile::values::{Scalar, Values};
 use crate::history::versioned_kv::compile::{Compiled, Failure, Options, Row, compile};
-use crate::history::versioned_kv::conflict::Conflict;
+use crate::history::versioned_kv::conflict::{Conflict, Kind};
 use crate::history::versioned_kv::coverage::{count_events, tests_anything};
 use crate::history::versioned_kv::operation::{ANONYMOUS, Moment, Origin, Schema, Versions};
 use crate::python::interrupts::{Signals, run_with_budget};
@@ -150,7 +150,10 @@ impl StoreConflict {
             _ => "key",
         };
         StoreConflict {
-            kind: format!("{:?}", conflict.kind),
+            kind: format!(
+                "{:?}",
+                if conflict.kind == Kind::Overtaken { Kind::OldRevision } else { conflict.kind }
+            ),
             subject: locate(conflict.subject),
             other: locate(conflict.other),
             writer: locate(conflict.writer),

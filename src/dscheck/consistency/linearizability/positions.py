@@ -173,7 +173,7 @@ def find_back_to_back(history: History) -> BackToBack | None:
         return None
     before, after = before[is_inverted], after[is_inverted]
     touches = np.zeros(len(before), np.bool_)
-    if agrees_with_timestamps(history):
+    if _agrees_with_timestamps(history):
         assert history.invoke_time is not None
         assert history.return_time is not None
         touches = history.return_time[before] == history.invoke_time[after]
@@ -181,7 +181,7 @@ def find_back_to_back(history: History) -> BackToBack | None:
     return BackToBack(history, first, after[touches], pair, not touches.all())
 
 
-def agrees_with_timestamps(history: History) -> bool:
+def _agrees_with_timestamps(history: History) -> bool:
     """Whether the history has timestamps, and its positions are in their order."""
     if history.invoke_time is None or history.return_time is None:
         return False

@@ -6,6 +6,8 @@ from dataclasses import replace
 from math import isinf
 from typing import Final
 
+import numpy as np
+
 from dscheck._engine import InvalidCallError, StoreHistory
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.formatting import plural
@@ -13,19 +15,18 @@ from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import LevelResult, append_doubts, choose_verdict
-from dscheck.consistency.linearizability.positions import agrees_with_timestamps
 from dscheck.consistency.linearizability.realtime import require_real_time
 from dscheck.consistency.versioned_kv.witness import build_anomaly
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES
-from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.history import FAIL, NEVER, OK, History
 from dscheck.specifications.specification import format_literal
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 _ALGORITHM: Final = "depth-first search (Wing and Gong 1993, Lowe 2017), guided by versions and values"
 _REASONS: Final = {
     **STOP_REASONS,
-    "leases": "each key is linearizable, but all together only if keys from before the log shared a lease",
+    "leases": "only each key by itself was linearized, and keys from before the log may share a lease",
 }
 _UNTESTED: Final = Doubt(
     "nothing was tested: no result depends on a write that is known to have taken effect",
@@ -41,6 +42,10 @@ def check(
 ) -> LevelResult:
     """Check linearizability, which includes expiry and watches. Raises HistoryError for a malformed call."""
     require_real_time(history)
+    history, disorder = _order_times(history)
+    store = VersionedKeyValue(
+        versions=store.versions, tolerance=store.tolerance + disorder, late=store.late + disorder
+    )
     compiled = _compile(history, store, budget, is_initial_unknown=is_initial_unknown)
     outcome, conflicts = compiled.check(budget.seconds_left, budget.memory)
     anomalies = []
@@ -76,6 +81,24 @@ def check(
     )
 
 
+def _order_times(history: History) -> tuple[History, float]:
+    """Raise each time to the greatest earlier one; also return the greatest change, in seconds.
+
+    A recorder's threads read the clock before they append an event, so times can be a little out of order.
+    """
+    if history.invoke_time is None or history.return_time is None:
+        return history, 0.0
+    positions = np.concatenate([history.invoked, history.returned])
+    times = np.concatenate([history.invoke_time, history.return_time])
+    order = np.argsort(positions, kind="stable")
+    order = order[(positions[order] != NEVER) & (times[order] != NEVER)]
+    raised = np.maximum.accumulate(times[order])
+    disorder = int((raised - times[order]).max(initial=0)) / 1e9
+    times[order] = raised
+    starts, ends = np.split(times, 2)
+    return replace(history, invoke_time=starts, return_time=ends), disorder
+
+
 def _compile(
     history: History, store: VersionedKeyValue, budget: Budget, *, is_initial_unknown: bool
 ) -> StoreHistory:
@@ -84,7 +107,7 @@ def _compile(
             history,
             versions=store.versions,
             starts_empty=not is_initial_unknown,
-            has_times=agrees_with_timestamps(history),
+            has_times=history.invoke_time is not None and history.return_time is not None,
             early=store.tolerance,
             late=store.late,
             memory=budget.memory,
@@ -127,7 +150,9 @@ def _build_account(
 
 
 def _describe_expiry(store: VersionedKeyValue) -> str:
-    early, late = ("any time" if isinf(limit) else f"{limit:g} s" for limit in (store.tolerance, store.late))
+    early, late = (
+        "any time" if isinf(limit) else f"{limit:.4g} s" for limit in (store.tolerance, store.late)
+    )
     return f"an expiry may be {early} early or {late} late"
 
 

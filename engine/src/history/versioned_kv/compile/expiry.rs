@@ -7,7 +7,7 @@ use super::values::{Fields, Parsed, invalid};
 use super::{Call, Compiler, Row};
 use crate::history::reading::pool::NIL;
 use crate::history::versioned_kv::operation::{Entry, Key, Lifetime, Moment, Operation, Origin, Step, only};
-use crate::util::hashing::FastMap;
+use crate::util::hashing::{FastMap, FastSet};
 
 /// A call that set the lifetime of a key or a lease.
 pub struct Timer {
@@ -20,12 +20,13 @@ pub struct Timer {
     pub ttl: Option<i64>,
 }
 
-impl Compiler<'_> {
-    pub(super) fn take_ttl(&self, fields: &mut Fields) -> Parsed<Option<i64>> {
+impl<'a> Compiler<'a> {
+    pub(super) fn take_ttl(&mut self, fields: &mut Fields) -> Parsed<Option<i64>> {
         let ttl = fields.duration("ttl")?;
         if ttl.is_some() && !self.options.has_times {
-            return invalid("ttl needs a history with times that agree with the order of its events");
+            return invalid("ttl needs a history with times");
         }
+        self.has_ttl |= ttl.is_some();
         Ok(ttl)
     }
 
@@ -66,7 +67,7 @@ impl Compiler<'_> {
         Ok(())
     }
 
-    pub(super) fn change_lease(&mut self, call: &mut Call) -> Parsed<()> {
+    pub(super) fn change_lease(&mut self, call: &mut Call<'a>) -> Parsed<()> {
         let (is_grant, is_revoke) = (call.row.function == "grant", call.row.function == "revoke");
         let ttl = if is_revoke {
             None
@@ -76,7 +77,10 @@ impl Compiler<'_> {
         let chosen = if is_grant { call.result.take("lease") } else { None };
         let lease = match chosen.or(call.argument.take("lease")) {
             Some(code) => self.number_lease(code),
-            None if is_grant && !call.has_result => return Ok(()), // no client knows its id
+            None if is_grant && !call.has_result => {
+                self.unnamed_grants.push((call.row, ttl));
+                return Ok(());
+            }
             None => return invalid("lease is missing"),
         };
         let succeeded = call.result.boolean("succeeded")? != Some(false);
@@ -91,7 +95,29 @@ impl Compiler<'_> {
     }
 
     pub(super) fn has_expiry(&self) -> bool {
-        !self.timers.is_empty() || !self.leases.is_empty()
+        self.has_ttl || !self.leases.is_empty()
+    }
+
+    /// Lets each unanswered grant without an id create the leases that no completed grant has.
+    pub(super) fn add_unnamed_grants(&mut self) {
+        let granted: FastSet<Key> = self
+            .timers
+            .iter()
+            .filter(|timer| timer.is_grant && timer.returned.is_some())
+            .map(|timer| timer.key)
+            .collect();
+        let grants = std::mem::take(&mut self.unnamed_grants);
+        for lease in (self.schema.compaction() + 1..self.schema.names.len() as Key)
+            .filter(|lease| !granted.contains(lease))
+        {
+            for &(row, ttl) in &grants {
+                let steps = vec![
+                    Step::Read(lease, Entry::ABSENT),
+                    Step::Schedule(lease, self.start_timer(row, lease, ttl)),
+                ];
+                self.operations.push(row.to_operation(None, steps));
+            }
+        }
     }
 
     pub(super) fn add_expiries(&mut self) {

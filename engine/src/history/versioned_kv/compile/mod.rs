@@ -8,6 +8,8 @@ pub mod values;
 mod watches;
 mod writes;
 
+use std::ops::Range;
+
 use self::expiry::Timer;
 use self::keys::Keys;
 use self::survey::Survey;
@@ -15,7 +17,7 @@ use self::values::{Fields, Invalid, Parsed, Scalar, Values, expected, invalid};
 use self::watches::Stream;
 use super::conflict::{Conflict, Kind};
 use super::operation::{
-    ANONYMOUS, Field, Key, Moment, Operation, Origin, Schema, Step, Versions, visit_steps,
+    ANONYMOUS, Field, Key, Moment, Operation, Origin, Schema, Span, Step, Versions, visit_steps,
 };
 use super::partition::split_by_key;
 use crate::history::reading::pool::{self, NIL};
@@ -32,6 +34,13 @@ pub struct Row<'a> {
     pub result: Option<i64>,
     pub invoked: Moment,
     pub returned: Option<Moment>,
+}
+
+impl Row<'_> {
+    fn to_operation(&self, revision: Option<i64>, steps: Vec<Step>) -> Operation {
+        let Row { number, process, invoked, returned, .. } = *self;
+        Operation { origin: Origin::Call(number), process, invoked, returned, revision, steps }
+    }
 }
 
 pub struct Options {
@@ -77,6 +86,7 @@ pub fn compile<'a>(
         budget.check().map_err(Failure::Stopped)?;
         compiler.add(row).map_err(|error| Failure::Invalid(row.number, error))?;
     }
+    compiler.add_unnamed_grants();
     compiler.add_expiries();
     let longest_ttl = compiler.timers.iter().filter_map(|timer| timer.ttl).max();
     // Keys that the history never names may have been deleted, with a revision that it cannot explain.
@@ -104,6 +114,8 @@ struct Call<'a> {
     /// Empty unless `has_result`.
     result: Fields<'a>,
     has_result: bool,
+    /// Whether it has a key or a list of keys, and not a prefix or bounds.
+    names_its_keys: bool,
     is_nested: bool,
     is_atomic: bool,
     /// Each mention of the store's revision after the call.
@@ -114,6 +126,14 @@ struct Call<'a> {
 impl Call<'_> {
     fn conflict(&self, kind: Kind) -> Conflict {
         Conflict::new(kind, Origin::Call(self.row.number))
+    }
+
+    fn check_count(&mut self, spans: &[Span], allowed: Range<i64>) {
+        if allowed.end == 1 {
+            self.steps.extend(spans.iter().cloned().map(Step::Absent));
+        } else {
+            self.steps.push(Step::Count { spans: spans.to_vec(), allowed, is_closed: self.names_its_keys });
+        }
     }
 
     fn finish(&self) -> Parsed<()> {
@@ -133,6 +153,9 @@ struct Compiler<'a> {
     /// The watches, by the codes of their process, key and argument.
     streams: FastMap<[i64; 3], Stream>,
     timers: Vec<Timer>,
+    /// The unanswered grants whose id the store was to choose, with their `ttl`.
+    unnamed_grants: Vec<(&'a Row<'a>, Option<i64>)>,
+    has_ttl: bool,
     deletes_ranges: bool,
     operations: Vec<Operation>,
     conflict: Option<Conflict>,
@@ -158,6 +181,8 @@ impl<'a> Compiler<'a> {
             schema,
             streams: FastMap::default(),
             timers: Vec::new(),
+            unnamed_grants: Vec::new(),
+            has_ttl: false,
             deletes_ranges: false,
             operations: Vec::new(),
             conflict: None,
@@ -178,18 +203,10 @@ impl<'a> Compiler<'a> {
             self.report(call.conflict(Kind::Inconsistent));
         }
         call.steps.shrink_to_fit();
-        let Row { number, process, invoked, returned, .. } = *row;
-        let operation = Operation {
-            origin: Origin::Call(number),
-            process,
-            invoked,
-            returned,
-            revision,
-            steps: call.steps,
-        };
+        let operation = row.to_operation(revision, call.steps);
         if !call.is_atomic {
             self.operations.extend(split_by_key(&operation));
-        } else if returned.is_some() || !operation.is_read_only() {
+        } else if row.returned.is_some() || !operation.is_read_only() {
             self.operations.push(operation);
         }
         Ok(())
@@ -204,6 +221,7 @@ impl<'a> Compiler<'a> {
     ) -> Parsed<Call<'a>> {
         Ok(Call {
             row,
+            names_its_keys: row.key != NIL || argument.has("key") || argument.has("keys"),
             key: argument.take("key"),
             argument,
             result: self.expand_result(function, result)?,

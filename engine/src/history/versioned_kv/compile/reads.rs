@@ -132,11 +132,13 @@ impl<'a> Compiler<'a> {
                 return invalid("the result has neither entries nor a count; an empty range returns []");
             }
             match (more, limit) {
-                (Some(true), _) => call.steps.push(Step::Count(spans.clone(), 1..i64::MAX)),
-                (Some(false), Some(limit)) => call.steps.push(Step::Count(spans.clone(), 0..limit + 1)),
+                (Some(true), _) => call.check_count(&spans, 1..i64::MAX),
+                (Some(false), Some(limit)) => call.check_count(&spans, 0..limit + 1),
                 _ => {}
             }
-            call.steps.extend(count.into_iter().flat_map(|count| count_steps(&spans, count)));
+            if let Some(count) = count {
+                call.check_count(&spans, count..count + 1);
+            }
             return Ok(());
         };
         let listed = self.add_entries(call, codes, &spans)?;
@@ -159,8 +161,8 @@ impl<'a> Compiler<'a> {
             }
         }
         match count {
-            Some(count) if is_cut => call.steps.push(Step::Count(spans, count..count + 1)),
-            None if more == Some(true) => call.steps.push(Step::Count(spans, length + 1..i64::MAX)),
+            Some(count) if is_cut => call.check_count(&spans, count..count + 1),
+            None if more == Some(true) => call.check_count(&spans, length + 1..i64::MAX),
             _ => {}
         }
         Ok(())
@@ -190,12 +192,4 @@ impl<'a> Compiler<'a> {
         }
         Ok(listed)
     }
-}
-
-/// Returns the steps that check that exactly `count` of these keys exist.
-pub fn count_steps(spans: &[Span], count: i64) -> Vec<Step> {
-    if count == 0 {
-        return spans.iter().cloned().map(Step::Absent).collect();
-    }
-    vec![Step::Count(spans.to_vec(), count..count + 1)]
 }

@@ -108,6 +108,10 @@ impl<'a> Fields<'a> {
         self
     }
 
+    pub fn has(&self, name: &str) -> bool {
+        self.rest.iter().any(|(field, code)| **field == *name.as_bytes() && *code != NIL)
+    }
+
     /// Takes a field, also if it is nil.
     pub fn nullable(&mut self, name: &str) -> Option<i64> {
         let at = self.rest.iter().position(|(field, _)| **field == *name.as_bytes())?;

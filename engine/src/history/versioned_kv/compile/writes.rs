@@ -2,7 +2,6 @@
 //!
 //! A pending write is compiled as if it had succeeded, since a refused one equals one that never ran.
 
-use super::reads::count_steps;
 use super::values::{Parsed, invalid};
 use super::{Call, Compiler};
 use crate::history::versioned_kv::conflict::Kind;
@@ -53,14 +52,17 @@ impl<'a> Compiler<'a> {
     }
 
     pub(super) fn delete(&mut self, call: &mut Call) -> Parsed<()> {
-        let succeeded = call.result.boolean("succeeded")? != Some(false);
+        let stated = call.result.boolean("succeeded")?;
+        let succeeded = stated != Some(false);
         let mut count = call.result.natural("count")?;
         if !succeeded && count.replace(0).is_some_and(|count| count > 0) {
             self.report(call.conflict(Kind::Inconsistent));
         }
         if let Some(spans) = self.keys.take_selection(&mut call.argument)? {
-            self.deletes_ranges = true;
-            call.steps.extend(count.into_iter().flat_map(|count| count_steps(&spans, count)));
+            self.deletes_ranges |= !call.names_its_keys;
+            if let Some(count) = count {
+                call.check_count(&spans, count..count + 1);
+            }
             if count != Some(0) {
                 call.steps.extend(spans.into_iter().map(Step::Delete));
             }
@@ -68,6 +70,11 @@ impl<'a> Compiler<'a> {
         }
         let key = self.keys.number(call.key.take())?;
         let conditions = self.take_conditions(call, key)?;
+        if stated.is_none() && count == Some(0) && !conditions.is_empty() {
+            call.steps
+                .push(Step::Either(vec![Step::Guard(conditions, false)], vec![Step::Absent(only(key))]));
+            return self.check_old_entry(call, key, Vec::new(), false);
+        }
         let is_refused = !succeeded && !conditions.is_empty();
         self.check_old_entry(call, key, conditions, succeeded)?;
         match count {

@@ -5,6 +5,8 @@
 //! the search never backtracks.
 
 mod agenda;
+mod focus;
+mod repair;
 mod visited;
 
 use std::mem::take;
@@ -12,8 +14,8 @@ use std::mem::take;
 use self::agenda::Agenda;
 use self::visited::{Used, Visited};
 use super::cells::{Cells, fingerprint};
-use super::conflict::{Conflict, Kind};
-use super::operation::{Key, Moment, Operation, Origin, Step, Versions};
+use super::conflict::Conflict;
+use super::operation::{Entry, Key, Lifetime, Moment, Operation, Origin, Span, Step, Versions, only};
 use super::store::{Choices, Mark, Problem, Store};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastMap;
@@ -21,8 +23,10 @@ use crate::util::hashing::FastMap;
 /// How to treat pending operations, whose subsets make a complete search exponential.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Strategy {
-    /// Tries only this many recent ones, and only on keys with a conflict. It may miss a linearization.
+    /// Tries only this many recent ones, and only operations in `focus`. It may miss a linearization.
     Focused(usize),
+    /// Tries this many recent ones, by the local search in `repair`. It may miss a linearization.
+    Repairing(usize),
     /// Lets each take effect again after every completed operation. It may miss a violation.
     Relaxed,
     Complete,
@@ -80,6 +84,8 @@ struct Search<'a> {
     agenda: Agenda<'a>,
     /// The index and class of each pending operation.
     pending: Vec<(usize, u32)>,
+    /// The leases that a pending operation may create.
+    pending_grants: Vec<Key>,
     /// For each class, the last call of `try_pending` that has tried a member.
     tried_in: Vec<u64>,
     visited: Visited,
@@ -91,6 +97,8 @@ struct Search<'a> {
     /// The greatest count and revision at which the search was stuck, and the conflicts there.
     deepest: Option<(usize, i64)>,
     conflicts: Vec<Conflict>,
+    /// The cells that have led to a dead end since the order was last the longest so far.
+    blamed: Vec<Span>,
     has_skipped: bool,
     longest: usize,
     steps: u64,
@@ -108,9 +116,12 @@ impl<'a> Search<'a> {
         budget: &'a Budget<'a>,
     ) -> Self {
         let mut classes: FastMap<&[Step], u32> = FastMap::default();
-        let mut pending = Vec::new();
+        let (mut pending, mut pending_grants) = (Vec::new(), Vec::new());
         for (index, operation) in problem.operations.iter().enumerate() {
             if operation.returned.is_none() {
+                if let [Step::Read(lease, Entry::ABSENT), Step::Schedule(..)] = operation.steps[..] {
+                    pending_grants.push(lease);
+                }
                 let new_class = classes.len() as u32;
                 pending.push((index, *classes.entry(&operation.steps).or_insert(new_class)));
             }
@@ -121,6 +132,7 @@ impl<'a> Search<'a> {
             store: Store::new(problem, cells),
             agenda: Agenda::new(problem.operations),
             pending,
+            pending_grants,
             tried_in: vec![0; classes.len()],
             visited: Visited::default(),
             order: Vec::new(),
@@ -129,6 +141,7 @@ impl<'a> Search<'a> {
             used: 0,
             deepest: None,
             conflicts: Vec::new(),
+            blamed: Vec::new(),
             has_skipped: false,
             longest: 0,
             steps: 0,
@@ -163,6 +176,9 @@ impl<'a> Search<'a> {
     }
 
     fn run_from_start(&mut self) -> Searched<bool> {
+        if let Strategy::Repairing(width) = self.strategy {
+            return self.repair_from_start(width);
+        }
         let mut open = Vec::new();
         // After backtracking, the position of the next candidate.
         let mut resume_at = None;
@@ -213,6 +229,58 @@ impl<'a> Search<'a> {
 
     /// Linearizes the first possible candidate from `first` on. The open ones come before the pending ones.
     fn try_candidates(&mut self, open: &mut [usize], deadline: Moment, first: usize) -> Searched<bool> {
+        let call_count = self.sort_open(open, deadline);
+        // Without revisions, the first call is the one that is due, and the others can wait.
+        let urgent_count = if self.problem.versions.are_revisions() { call_count } else { 1 };
+        if self.try_open(&open[..urgent_count], first, None)? {
+            return Ok(true);
+        }
+        let focus = self.find_focus(open, call_count);
+        if self.try_open(&open[..call_count], first.max(urgent_count), focus.as_deref())? {
+            return Ok(true);
+        }
+        if first <= call_count {
+            self.visited.insert(self.fingerprint(), self.used);
+        }
+        if self.is_deepest() {
+            self.record_conflicts(open, call_count, deadline);
+        }
+        for (position, &index) in open.iter().enumerate().skip(first.max(call_count)) {
+            if !self.is_idle_expiry(index, &open[..call_count])
+                && self.is_in_focus(index, focus.as_deref())
+                && self.try_operation(index, position)?
+            {
+                return Ok(true);
+            }
+        }
+        if self.try_pending(deadline, open.len(), first.saturating_sub(open.len()), focus.as_deref())? {
+            return Ok(true);
+        }
+        self.blame(focus);
+        Ok(false)
+    }
+
+    fn try_open(&mut self, open: &[usize], first: usize, focus: Option<&[Span]>) -> Searched<bool> {
+        for (position, &index) in open.iter().enumerate().skip(first) {
+            if self.is_in_focus(index, focus) && self.try_operation(index, position)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether this is the expiry of a lease that has no keys now, and that no call could notice yet.
+    fn is_idle_expiry(&self, index: usize, calls: &[usize]) -> bool {
+        let [Step::Expire(lease, _)] = self.operation(index).steps[..] else { return false };
+        let schema = self.problem.schema;
+        schema.is_lease(lease)
+            && !self.pending_grants.contains(&lease)
+            && schema.leased_keys(lease).iter().all(|&key| self.store.lifetime(key) != Lifetime::Lease(lease))
+            && !calls.iter().any(|&call| self.touches(call, &[only(lease)]))
+    }
+
+    /// Sorts the candidates, and returns their number without the expiries that can wait, which come last.
+    fn sort_open(&self, open: &mut [usize], deadline: Moment) -> usize {
         let can_wait = |operation: &Operation| {
             matches!(operation.origin, Origin::Expiry(_)) && operation.returned != Some(deadline)
         };
@@ -220,35 +288,18 @@ impl<'a> Search<'a> {
             let operation = self.operation(index);
             (can_wait(operation), operation.revision.unwrap_or(i64::MAX), operation.returned, index)
         });
-        let call_count = open.partition_point(|&index| !can_wait(self.operation(index)));
-        for (position, &index) in open[..call_count].iter().enumerate().skip(first) {
-            if self.try_operation(index, position)? {
-                return Ok(true);
-            }
-        }
-        if first <= call_count {
-            self.visited.insert(self.fingerprint(), self.used);
-        }
-        let is_deepest = Some((self.done_count, self.store.revision())) > self.deepest;
-        let has_others = call_count < open.len() || !self.pending.is_empty();
-        let mut conflicts = Vec::new();
-        if is_deepest || (has_others && matches!(self.strategy, Strategy::Focused(_))) {
-            conflicts = self.list_conflicts(&open[..call_count], deadline);
-        }
-        if is_deepest {
-            self.deepest = Some((self.done_count, self.store.revision()));
-            self.conflicts = conflicts.clone();
-            let of_expiries = self.list_conflicts(&open[call_count..], deadline);
-            let key = conflicts.first().and_then(|conflict| conflict.key);
-            self.conflicts.extend(of_expiries.into_iter().filter(|conflict| conflict.key == key));
-        }
-        let focus = self.find_focus(&conflicts);
-        for (position, &index) in open.iter().enumerate().skip(first.max(call_count)) {
-            if self.is_in_focus(index, focus.as_deref()) && self.try_operation(index, position)? {
-                return Ok(true);
-            }
-        }
-        self.try_pending(deadline, open.len(), first.saturating_sub(open.len()), focus.as_deref())
+        open.partition_point(|&index| !can_wait(self.operation(index)))
+    }
+
+    /// Records that the search is stuck, and returns whether it has never got as far.
+    fn is_deepest(&mut self) -> bool {
+        let previous = self.deepest;
+        self.deepest = previous.max(Some((self.done_count, self.store.revision())));
+        self.deepest > previous
+    }
+
+    fn count_pending(&self, deadline: Moment) -> usize {
+        self.pending.partition_point(|&(index, _)| self.operation(index).invoked < deadline)
     }
 
     /// Tries the pending operations, the newest first, except for the first `skipped`.
@@ -257,11 +308,16 @@ impl<'a> Search<'a> {
         deadline: Moment,
         first_position: usize,
         skipped: usize,
-        focus: Option<&[Key]>,
+        focus: Option<&[Span]>,
     ) -> Searched<bool> {
-        let count = self.pending.partition_point(|&(index, _)| self.operation(index).invoked < deadline);
+        let count = self.count_pending(deadline);
         let width = if let Strategy::Focused(width) = self.strategy { width.min(count) } else { count };
         self.has_skipped |= width < count;
+        if width > 0 && focus.is_some_and(<[Span]>::is_empty) {
+            self.has_skipped = true;
+            self.store.choices = Choices::default();
+            return Ok(false);
+        }
         self.tick(1 + width as u64 / 8)?;
         let stamp = self.steps;
         for age in 0..width {
@@ -312,47 +368,8 @@ impl<'a> Search<'a> {
             return false;
         };
         let mut is_overwritten = self.problem.versions == Versions::Tags && !self.problem.schema.has_writes;
-        self.operation(last).visit_keys(&mut |span| is_overwritten &= span == (key..key + 1));
+        self.operation(last).visit_keys(&mut |span| is_overwritten &= span == only(key));
         is_overwritten
-    }
-
-    /// Returns the cells whose change may resolve these conflicts or the deepest ones; `None` for all.
-    fn find_focus(&self, conflicts: &[Conflict]) -> Option<Vec<Key>> {
-        let all = conflicts.iter().chain(&self.conflicts);
-        let needs_any_write =
-            self.store.is_at_gap() || all.clone().any(|conflict| conflict.kind == Kind::WrongCount);
-        let is_focused = matches!(self.strategy, Strategy::Focused(_)) && !needs_any_write;
-        is_focused.then(|| all.filter_map(|conflict| conflict.key).collect())
-    }
-
-    fn is_in_focus(&mut self, index: usize, focus: Option<&[Key]>) -> bool {
-        let Some(focus) = focus else { return true };
-        let mut is_relevant = false;
-        self.operation(index).visit_keys(&mut |span| {
-            let leased = self.problem.schema.leased_keys(span.start);
-            is_relevant |= focus.iter().any(|key| span.contains(key) || leased.binary_search(key).is_ok());
-        });
-        if !is_relevant {
-            self.has_skipped = true;
-            self.store.choices = Choices::default();
-        }
-        is_relevant
-    }
-
-    /// Returns why each operation cannot be next. The one that is due comes first, unless it waits for another.
-    fn list_conflicts(&mut self, open: &[usize], deadline: Moment) -> Vec<Conflict> {
-        let (before, choices) = (self.store.mark(), take(&mut self.store.choices));
-        let mut conflicts = Vec::new();
-        for &index in open {
-            if let Err(conflict) = self.store.apply(index) {
-                let is_due = self.operation(index).returned == Some(deadline) && !conflict.is_out_of_turn();
-                conflicts.insert(if is_due { 0 } else { conflicts.len() }, conflict);
-            }
-            self.store.undo(before);
-            self.store.choices = Choices::default();
-        }
-        self.store.choices = choices;
-        conflicts
     }
 
     /// Linearizes an operation with the first of the remaining choices that makes it possible.
@@ -382,6 +399,7 @@ impl<'a> Search<'a> {
         self.done_fingerprint ^= fingerprint(&[index as i64]);
         self.done_count += 1;
         if self.done_count > self.longest {
+            self.blamed.clear();
             (self.longest, self.step_limit) = (self.done_count, self.steps.saturating_add(self.patience));
         }
         if self.strategy == Strategy::Relaxed {
@@ -389,17 +407,23 @@ impl<'a> Search<'a> {
         }
     }
 
+    fn pop(&mut self) -> Option<Frame> {
+        let frame = self.order.pop()?;
+        let index = frame.operation;
+        self.store.undo(frame.before);
+        (self.store.is_done[index], self.used) = (false, frame.used_before);
+        if self.operation(index).returned.is_some() {
+            self.agenda.restore(index);
+            self.done_fingerprint ^= fingerprint(&[index as i64]);
+            self.done_count -= 1;
+        }
+        Some(frame)
+    }
+
     /// Undoes operations up to the last one that has alternatives, and returns the position of the next of those.
     fn backtrack(&mut self) -> Option<usize> {
         loop {
-            let Frame { operation, before, used_before, position, choices } = self.order.pop()?;
-            self.store.undo(before);
-            (self.store.is_done[operation], self.used) = (false, used_before);
-            if self.operation(operation).returned.is_some() {
-                self.agenda.restore(operation);
-                self.done_fingerprint ^= fingerprint(&[operation as i64]);
-                self.done_count -= 1;
-            }
+            let Frame { position, choices, .. } = self.pop()?;
             if let Some(position) = position {
                 self.store.choices = choices;
                 return Some(if self.store.choices.advance() { position } else { position + 1 });

@@ -3,6 +3,8 @@
 mod revisions;
 mod unknowns;
 
+use std::ops::Range;
+
 use self::revisions::Clock;
 pub use self::unknowns::Choices;
 use super::cells::{self, Cell, Cells, fingerprint};
@@ -126,12 +128,7 @@ impl<'a> Store<'a> {
                 Step::Absent(ref span) => {
                     self.for_each_occupied(span, |store, key| store.read(key, &Entry::ABSENT))?
                 }
-                Step::Count(ref spans, ref allowed) => {
-                    let count = self.count(spans);
-                    if count >= allowed.end || (count < allowed.start && self.problem.schema.starts_empty) {
-                        return Err(self.conflict(Kind::WrongCount).against(Origin::Initial, count));
-                    }
-                }
+                Step::Count { ref spans, ref allowed, is_closed } => self.count(spans, allowed, is_closed)?,
                 Step::Guard(ref comparisons, true) => {
                     comparisons.iter().try_for_each(|&one| self.require(one, Kind::WrongSuccess))?;
                 }
@@ -151,7 +148,7 @@ impl<'a> Store<'a> {
                     let cell = *self.cells.get(key);
                     self.cells.set(key, Cell { entry: cell.entry.with(Field::Exists, 1), lifetime, ..cell });
                 }
-                Step::Expire(key, lifetime) if self.lifetime(key) == lifetime => self.delete(key)?,
+                Step::Expire(key, lifetime) if self.lifetime(key) == lifetime => self.expire(key)?,
                 Step::Expire(..) => {}
                 Step::Compact(key, revision) => {
                     self.replace(key, Entry::PRESENT.with(Field::Value, revision))
@@ -169,15 +166,21 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
-    /// Counts the keys that certainly exist.
-    fn count(&self, spans: &[Span]) -> i64 {
+    fn count(&mut self, spans: &[Span], allowed: &Range<i64>, is_closed: bool) -> Outcome {
         let mut count = 0;
         for mut rest in spans.iter().cloned() {
             while let Some(key) = self.cells.next_occupied(&mut rest) {
+                if is_closed {
+                    self.decide_existence(key)?;
+                }
                 count += i64::from(self.cells.get(key).entry[Field::Exists] == 1);
             }
         }
-        count
+        let is_exact = is_closed || self.problem.schema.starts_empty;
+        if count >= allowed.end || (is_exact && count < allowed.start) {
+            return Err(self.conflict(Kind::WrongCount).against(Origin::Initial, count));
+        }
+        Ok(())
     }
 
     fn read(&mut self, key: Key, entry: &Entry) -> Outcome {
@@ -236,6 +239,17 @@ impl<'a> Store<'a> {
         let constraints = self.cells.number_constraints(constraints);
         self.cells.set(key, Cell { entry, lifetime, constraints, writer: self.operation().origin });
         if value == UNKNOWN { self.match_tag(key) } else { Ok(()) }
+    }
+
+    fn expire(&mut self, key: Key) -> Outcome {
+        if self.cells.get(key).entry[Field::Exists] == UNKNOWN {
+            // It may be absent anyway, so its expiry matters only if that makes a revision.
+            if !self.problem.versions.are_revisions() || self.problem.schema.is_lease(key) {
+                return Ok(());
+            }
+            self.read(key, &Entry::PRESENT)?;
+        }
+        self.delete(key)
     }
 
     /// Deletes a key or a lease that exists or may exist.

@@ -103,7 +103,7 @@ impl<'a> Store<'a> {
         if is_written || self.problem.versions == Versions::Consecutive {
             return Err(self.missing_revision(revision));
         }
-        self.check_past_reads(self.clock.revision + 1..revision)?;
+        self.leave_for(revision)?;
         self.finish_revision(revision)
     }
 
@@ -119,11 +119,26 @@ impl<'a> Store<'a> {
         {
             return Err(self.conflict(Kind::SharedRevision).against(shown.shown_by, revision));
         }
-        self.check_past_reads(self.clock.revision + 1..revision)?;
+        self.leave_for(revision)?;
         for &(ref event, subject) in self.shown_changes(revision) {
             self.read(event.key, &event.previous).map_err(|conflict| Conflict { subject, ..conflict })?;
         }
         Ok(revision)
+    }
+
+    /// Checks that no call still needs the current revision, and the reads of those that are skipped.
+    fn leave_for(&mut self, revision: i64) -> Outcome {
+        let observations = &self.problem.observations;
+        let current = observations.revisions[..self.clock.next].last();
+        for &index in current.map_or(&[][..], |shown| &observations.returners[shown.returners.clone()]) {
+            if !self.is_done[index as usize] {
+                let waiting = self.problem.operations[index as usize].origin;
+                return Err(
+                    Conflict::new(Kind::Overtaken, waiting).against(self.operation().origin, revision)
+                );
+            }
+        }
+        self.check_past_reads(self.clock.revision + 1..revision)
     }
 
     fn choose_revision(&mut self) -> i64 {
