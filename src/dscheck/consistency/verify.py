@@ -46,6 +46,7 @@ from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
+from dscheck.consistency.versioned_kv.advice import add_model_advice
 from dscheck.histories.accounting import with_account
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
@@ -201,6 +202,8 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
         return _build_unchecked(history, request, error)
     results = excuse_missing_writes(state, results, checks.check_variant)
     results = add_advice(state, excuse_violations(state, results, checks.check_variant))
+    if state.decisions.datatype == "kv":
+        results = add_model_advice(state.history, results)
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
     account, results = clear_doubts(account, state, results, checks.check_variant)
     return _build_result(state, checks, results, account)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, TypeVar
 
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import plural, shorten
 from dscheck.consistency.level_result import Edge, Witness
 from dscheck.consistency.operation_formatting import (
     abridge,
@@ -27,6 +27,7 @@ _LINE_CHARS: Final = 160
 """The approximate width of one operation."""
 _MAX_MICRO_OPERATIONS: Final = 12
 """Up to this many micro-operations on the witness's keys are all shown."""
+_MAX_ENTRIES: Final = 3
 _PARENTHESES: Final = re.compile(r"\([^()]*\)")
 """Parenthesised text holds locations and durations, never values."""
 
@@ -61,7 +62,30 @@ class WitnessFormatter:
             return full_text
         if operation.micro:
             return f"{'; '.join(self.format_micro_operations(row, max_chars, 0))}{format_outcome(operation)}"
-        return abridge(full_text, max_chars, find_spans(full_text, self._collect_words(row)))
+        words = self._collect_words(row)
+        if operation.function in ("range", "watch") and (text := self._abridge_entries(operation, words)):
+            return shorten(text, 2 * max_chars if max_chars >= _LINE_CHARS else max_chars)
+        return abridge(full_text, max_chars, find_spans(full_text, words))
+
+    def _abridge_entries(self, operation: Operation, words: set[str]) -> str:
+        """Format a call with the entries or events of the witness's key; return "" for other results."""
+        name = "events" if operation.function == "watch" else "entries"
+        result = operation.result if isinstance(operation.result, Mapping) else {name: operation.result}
+        entries = result.get(name)
+        if not isinstance(entries, list | tuple) or not entries:
+            return ""
+        if not all(isinstance(entry, Mapping) and "key" in entry for entry in entries):
+            return ""
+        on_key = [index for index, entry in enumerate(entries) if entry["key"] == self.key]
+        cited = [index for index, entry in enumerate(entries) if str(entry.get("version")) in words]
+        shown = ([index for index in on_key if index in cited] or cited or on_key[:1] or [0])[:_MAX_ENTRIES]
+        texts = [format_value(entries[index]) for index in shown]
+        if others := len(entries) - len(shown):
+            texts.append(f"and {plural(others, 'other')}")
+        fields = [f"{field}: {format_value(value)}" for field, value in result.items() if field != name]
+        fields.append(f"{name}: [{', '.join(texts)}]")
+        call = format_call(operation._replace(result=None)).removesuffix(f" returned {format_value(None)}")
+        return f"{call} returned {{{', '.join(fields)}}}"
 
     def format_micro_operations(self, row: int, max_chars: int, max_count: int) -> list[str]:
         """Format each micro-operation of a transaction in about `max_chars` characters.

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from itertools import islice
 from typing import Final, NamedTuple
+
+import numpy as np
 
 from dscheck._engine import StoreConflict
 from dscheck.common.formatting import plural, shorten
 from dscheck.common.option_names import format_option
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.operation_formatting import format_location, format_process, format_value
-from dscheck.histories.history import OK, History
+from dscheck.histories.history import FAIL, OK, History, Operation
 
 _MAX_CONFLICTS: Final = 3
+_MAX_CONCURRENT_WRITES: Final = 4
 _MAX_VALUE_CHARS: Final = 40
 
 
@@ -33,6 +37,12 @@ def build_anomaly(
     main, *others = dict.fromkeys(_Wording(history, conflict).explain() for conflict in shown)
     details = [f"in another order, {other.sentence}" for other in others]
     origins = [origin for one in shown for origin in (one.subject, one.other, one.writer) if origin]
+    key = history.values.value(first.cell[1]) if first.cell and first.cell[0] == "key" else None
+    rows = {row for row, _ in origins}
+    if first.kind in _DEPENDS_ON_ORDER and (concurrent := _find_concurrent_calls(history, rows)):
+        writes = (row for row in concurrent if key is not None and _may_write(history.operation(row), key))
+        rows.update(islice((row for row in writes if row not in rows), _MAX_CONCURRENT_WRITES))
+        details.append("no other order of the concurrent calls fits either; calls not listed may matter too")
     if expiry_rule and (first.field == "exists" or any(is_expiry for _, is_expiry in origins)):
         details.append(
             f"{expiry_rule}; {format_option('model', 'versioned-kv:tolerance=SECONDS')} changes that"
@@ -42,20 +52,43 @@ def build_anomaly(
     return Anomaly(
         name="not linearizable",
         everyday=main.anomaly,
-        key=history.values.value(first.cell[1]) if first.cell and first.cell[0] == "key" else None,
+        key=key,
         witness=Witness(
-            operations=tuple(sorted({row for row, _ in origins})),
+            operations=tuple(sorted(rows)),
             sentence=main.sentence,
             details=tuple(details),
         ),
     )
 
 
+def _find_concurrent_calls(history: History, rows: set[int]) -> list[int]:
+    """Return the calls that overlap one of these: the answered ones, then the others from the latest."""
+    overlaps = np.zeros(len(history), dtype=bool)
+    for row in rows:
+        with_row = (history.invoked < history.returned[row]) & (history.returned > history.invoked[row])
+        with_row[row] = False
+        overlaps |= with_row
+    found = np.flatnonzero(overlaps & (history.outcome != FAIL))
+    is_answered = history.outcome[found] == OK
+    return [*map(int, found[is_answered]), *map(int, found[~is_answered][::-1])]
+
+
+def _may_write(call: Operation, key: object) -> bool:
+    """Whether it is a write of this one key that was not refused."""
+    argument = call.argument if isinstance(call.argument, Mapping) else {}
+    succeeded = call.result.get("succeeded") if isinstance(call.result, Mapping) else call.result
+    is_write = call.function in ("put", "cas", "delete", "expire")
+    return is_write and key in (call.key, argument.get("key")) and succeeded is not False
+
+
+_DEPENDS_ON_ORDER: Final = ("WrongEntry", "WrongSuccess", "WrongRefusal", "WrongCount", "Stale")
 _FROM_INITIAL_STATE: Final = ("WrongEntry", "WrongSuccess", "WrongRefusal", "MissingRevision")
 _TEMPLATES: Final = {
     "WrongEntry": ("wrong read", "{subject} {finding}, but {state}"),
     "WrongSuccess": ("condition ignored", "{subject} succeeded, but its condition is false: {state}"),
     "WrongRefusal": ("wrong refusal", "{subject} was refused, but its condition is true: {state}"),
+    "LeaseAccepted": ("wrong success", "{subject} succeeded, but {state}"),
+    "LeaseRefused": ("wrong refusal", "{subject} was refused, but {state}"),
     "WrongCount": ("wrong count", "{subject} counts another number of keys than the {count} in its range"),
     "Stale": (
         "stale read",
@@ -154,6 +187,10 @@ class _Wording:
         conflict = self._conflict
         if conflict.cell and conflict.cell[0] == "compaction":
             return "ReadsCompacted" if conflict.kind == "WrongSuccess" else "NotCompacted"
+        if conflict.cell and conflict.cell[0] == "lease" and conflict.kind == "WrongEntry":
+            assert conflict.subject
+            is_grant = self._history.operation(conflict.subject[0]).function == "grant"
+            return "LeaseAccepted" if is_grant == bool(conflict.code) else "LeaseRefused"
         if conflict.kind == "Stale" and conflict.other and conflict.other[1]:
             return "Expired"
         if conflict.kind == "ReusedTag" and conflict.writer:

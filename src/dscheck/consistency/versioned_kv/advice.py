@@ -1,0 +1,32 @@
+"""Advise `versioned-kv`, if a violation of `kv` may come from conditions that were taken for values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.option_names import format_option
+from dscheck.consistency.level_result import Anomaly, LevelResult
+from dscheck.histories.history import History
+
+_CONDITIONS: Final = frozenset(("if_absent", "if_present", "if_value", "if_version"))
+
+
+def add_model_advice(history: History, results: list[LevelResult]) -> list[LevelResult]:
+    """Add the advice to each witness of a `kv`, if an argument is a map with a value and a condition."""
+    if not any(result.anomalies for result in results):
+        return results
+    arguments = map(history.values.value, np.unique(history.argument).tolist())
+    if not any(isinstance(one, Mapping) and "value" in one and _CONDITIONS & set(one) for one in arguments):
+        return results
+    advice = (
+        f"kv takes a whole map for the value; for conditions, use {format_option('model', 'versioned-kv')}"
+    )
+
+    def advise(anomaly: Anomaly) -> Anomaly:
+        return replace(anomaly, witness=replace(anomaly.witness, details=(*anomaly.witness.details, advice)))
+
+    return [replace(result, anomalies=tuple(map(advise, result.anomalies))) for result in results]
