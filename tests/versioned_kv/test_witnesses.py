@@ -45,6 +45,7 @@ def _watch(start: int, *versions: int) -> Any:
 A = {"key": "a"}
 CREATE = {"key": "a", "value": 9, "if_absent": True}
 GRANT = ("grant", {"lease": 1}, True)
+MUCH_LATER = {"call": 10**10, "return": 10**10 + 1}
 TWO = [_put(1, 1), _put(2, 2)]
 
 
@@ -69,6 +70,30 @@ TWO = [_put(1, 1), _put(2, 2)]
         ([_put(1), ("range", {"prefix": ""}, ["a", "a"])], [2], "returns key a twice"),
         ([*TWO, ("compact", {"at": 2}, None), ("get", {**A, "at": 1}, 1)], [3, 4], "has compacted the store"),
         ([*TWO, ("get", {**A, "at": 1}, {"error": "compacted"})], [3], "was refused as compacted"),
+        (
+            [_put(1, "x"), _put(2, "y"), ("get", A, {"version": "x"})],
+            [1, 2, 3],
+            "finds key a with the version x",
+        ),
+        ([_put(1, "x"), _put(2), ("get", A, {"version": "x"})], [2, 3], "does not allow that"),
+        (
+            [(*_put(1, 1), {"process": "q", "return": 99}), _put(2, 1, "b"), _watch(1)],
+            [1, 2],
+            "both made revision 1",
+        ),
+        ([_put(1, 1), _watch(1, 1, 2)], [1, 2], "revision 2 exists, but no write"),
+        (
+            [
+                _put(1, 1),
+                _put(2, 2, "b"),
+                ("watch", {"prefix": ""}, [{"key": key, "version": 2} for key in "ab"]),
+            ],
+            [1, 3],
+            "no write of key a can have made it",
+        ),
+        ([*TWO, _watch(1, 1, 2), (*_watch(1)[:2], {"progress": 1})], [3, 4], "progress up to revision 1"),
+        ([_put(1), ("delete", A, 2)], [2], "impossible in any state"),
+        ([("put", {**CREATE, "ttl": 1}, True), ("get", A, 9, MUCH_LATER)], [1, 2], "after the expiry set by"),
     ],
 )
 def test_lines_and_wording(calls: Any, lines: list[int], wording: str, tmp_path: Path) -> None:

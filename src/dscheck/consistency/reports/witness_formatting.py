@@ -64,7 +64,7 @@ class WitnessFormatter:
             return f"{'; '.join(self.format_micro_operations(row, max_chars, 0))}{format_outcome(operation)}"
         words = self._collect_words(row)
         if operation.function in ("range", "watch") and (text := self._abridge_entries(operation, words)):
-            return shorten(text, 2 * max_chars if max_chars >= _LINE_CHARS else max_chars)
+            return shorten(text, 2 * _LINE_CHARS if row in self.witness.operations else max_chars)
         return abridge(full_text, max_chars, find_spans(full_text, words))
 
     def _abridge_entries(self, operation: Operation, words: set[str]) -> str:
