@@ -136,6 +136,21 @@ def test_an_uncertain_column_is_not_used(header: str, rows: str, tmp_path: Path)
         ("value,etag", "put,k,a,x put,k,b,x get,k,b,x", "version=etag", VIOLATED),
         ("value,c7", "put,k,a,true put,k,b,true get,k,b,", "if_absent=c7", VIOLATED),
         ("value,prev", "put,k,a, put,k,b,a put,k,c,", "previous=prev", VIOLATED),
+        ("value,prev", "put,k,a, put,j,b,a put,k,c,b get,k,c,", "previous=prev", VIOLATED),
+        ("value,etag", "put,k,a,e1 get,k,a,e1 get,k,a,e1-gzip", "version=etag", VIOLATED),
+        (
+            "value,if_match,etag,status",
+            "put,k,a,,e1,200 get,k,a,,e1-gzip,200 put,k,b,e1-gzip,e2,200 get,k,b,,e2,200",
+            "version=etag",
+            VIOLATED,
+        ),
+        ("value,rows_affected", "put,k,a,0 get,k,a,0 del,k,,0 get,k,,0", "count=rows_affected", VIOLATED),
+        (
+            "value,result,etag",
+            "put,k,0,,e1 get,k,,0,e1 del,k,,0, put,k,1,,e2 del,k,,1,",
+            "result=result,count=result",
+            VIOLATED,
+        ),
         ("value,result", "SET,k,a,OK GET,k,,a DEL,k,,1 DEL,k,,1", "result=result,count=result", VIOLATED),
     ],
 )

@@ -12,6 +12,7 @@ from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.cells import parse_identifier, parse_value
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
+from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.key_value.requests import (
     CONDITIONS,
     LEASE_FUNCTIONS,
@@ -146,9 +147,10 @@ def read_count(log: Log, column: Field, role: str) -> None:
     if not rows.any():
         return
     log.details.results.add("count", rows, counts)
-    if (counts[rows] == 1).all() and column.names == {"deleted"} and not log.is_named(role):
+    may_be_flag = (counts[rows] == 1).all() and column.names == {"deleted"}
+    if (may_be_flag or not counts[rows].any()) and not log.is_named(role):
         remedy = f"if it is a count, use {format_option('columns', f'count={column.header}')}"
-        log.suspect("count", rows, f"the column {column.header}, which may only mark deletes", remedy)
+        log.suspect("count", rows, f"the column {column.header}, which is the same for all deletes", remedy)
     log.use(column, role)
 
 
@@ -167,9 +169,20 @@ def read_delete_results(log: Log) -> None:
     rows &= ~log.mark_meaning(Status.NOT_FOUND)
     if rows.any():
         log.guesses.append(Guess("results of delete", "the number of deleted keys"))
+    remedy = "record the counts in a column deleted_count"
     if len(np.unique(counts[rows])) == 1:
-        remedy = "record the counts in a column deleted_count"
         log.suspect("count", rows, "the results of delete, which may only acknowledge the call", remedy)
+    elif _may_echo_values(log, rows & (counts != 0)):
+        log.suspect("count", rows, "the results of delete, which may be the removed values", remedy)
+
+
+def _may_echo_values(log: Log, rows: Mask) -> bool:
+    """Return whether the replies of at least half of these operations are values that their keys have had."""
+    history = log.history
+    values = np.where(history.calls("get"), history.result, log.details.arguments.get("value", UNSET))
+    entries = set(zip(history.key.tolist(), values.tolist(), strict=True))
+    replies = zip(history.key[rows].tolist(), _get_replies(log)[rows].tolist(), strict=True)
+    return 2 * sum(reply in entries for reply in replies) >= int(rows.sum())
 
 
 def read_previous(log: Log, column: Field, role: str) -> None:
@@ -185,6 +198,8 @@ def read_previous(log: Log, column: Field, role: str) -> None:
         log.suspect(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)
         if "old" in column.names:
             log.suspect(role, rows, f"the column {column.header}, which may be from an earlier read", remedy)
+        elif simplify(column.header) in ("prev", "previous"):
+            log.suspect(role, rows, f"the column {column.header}, which may refer to another row", remedy)
         rows &= (codes != NIL) | ~history.calls("watch")
     log.details.results.add(role, rows, Maps(value=codes).encode(rows, history.values))
     log.use(column, role)

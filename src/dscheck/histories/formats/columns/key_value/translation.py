@@ -73,7 +73,7 @@ def translate(plain: History, details: Details) -> History:
         readings = None
     suspects = []
     if uncertain := details.uncertainties:
-        cause = " or ".join(one.cause for one in uncertain)
+        cause = " or ".join(dict.fromkeys(one.cause for one in uncertain))
         suspects.append(
             Suspect(cause, uncertain[0].remedy, None, partial(_translate_certain, plain, details))
         )
@@ -99,7 +99,7 @@ def _translate_suspected(plain: History, read: Callable[[], History], details: D
 def _translate_certain(plain: History, details: Details) -> History:
     arguments, results = Maps(details.arguments), Maps(details.results)
     for uncertain in details.uncertainties:
-        if uncertain.name in ("succeeded", "if_absent"):
+        if uncertain.name in ("succeeded", "if_absent", "if_version"):
             plain = forget_outcomes(uncertain.rows, plain)
         arguments.add(uncertain.name, uncertain.rows, UNSET)
         results.add(uncertain.name, uncertain.rows, UNSET)

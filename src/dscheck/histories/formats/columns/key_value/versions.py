@@ -29,6 +29,8 @@ _MOST: Final = 0.75
 _MIN_REVISIONS: Final = 3
 """Fewer numbers often rise by chance."""
 _READS: Final = ("get", "head", "watch")
+_ENCODINGS: Final = ("gzip", "-br", "deflate", "zstd")
+"""What web servers append to the ETag of a compressed response."""
 
 
 def read_if_match(log: Log, column: Field, role: str) -> None:
@@ -40,6 +42,7 @@ def read_if_match(log: Log, column: Field, role: str) -> None:
         log.require(is_default, f"0 in {column.header} may be no condition")
     arguments.add("if_present", is_any, code(True))
     arguments.add("if_version", (tags != NIL) & ~is_any, tags)
+    _suspect_encodings(log, column, "if_version", tags)
     log.use(column, role)
 
 
@@ -53,7 +56,18 @@ def read_if_none_match(log: Log, column: Field, role: str) -> None:
     log.answer(is_unchanged, "the key has that version")
     log.details.results.add("exists", is_unchanged, code(True))
     log.details.results.add("version", is_unchanged & ~is_any, tags)
+    _suspect_encodings(log, column, "version", tags)
     log.use(column, role)
+
+
+def _suspect_encodings(log: Log, column: Field, name: str, tags: Codes) -> None:
+    if log.is_named("version"):
+        return
+    value = log.history.values.value
+    texts = np.unique(tags[tags >= COMPOUND]).tolist()
+    rows = np.isin(tags, [tag for tag in texts if str(value(tag)).endswith(_ENCODINGS)])
+    remedy = f"remove them; if they are a part of the version, use {format_option('columns', 'version=...')}"
+    log.suspect(name, rows, f"the suffixes in column {column.header}, which may name a compression", remedy)
 
 
 def resolve_version_zero(log: Log) -> None:
@@ -131,6 +145,7 @@ def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> Non
         is_given &= codes != 0
     has_entry = _mark_writes(log) | _mark_hits(log) | log.history.calls("watch")
     log.details.results.add("version", is_given & has_entry, codes)
+    _suspect_encodings(log, column, "version", codes)
     unchecked = is_given & ~has_entry & log.mark_ok(*log.history.functions)
     reason = f"{column.header} of a call that neither wrote nor found a value"
     log.omissions.append(count_omission(int(unchecked.sum()), "cell", reason))
