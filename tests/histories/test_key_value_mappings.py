@@ -49,6 +49,55 @@ def test_each_function(before: list[Call], function: str, argument: Any, correct
     assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
 
 
+def check_412(
+    call: dict[str, Any], datatype: str = "versioned-kv", ok: Any = None, **options: Any
+) -> Verdict:
+    """Check a call with the outcome 412, between a write of 1 and a read of it."""
+    version = ... if datatype == "kv" else {"version": "e1"}
+
+    @mapping(datatype=datatype)
+    def operations(record: Any) -> list[Op]:
+        return [
+            Op("put", 1, version, key="k", outcome=ok, invoked=1, returned=2),
+            Op(**{"outcome": 412, **call}, key="k", invoked=3, returned=4),
+            Op("get", value=1, key="k", outcome=ok, invoked=5, returned=6),
+        ]
+
+    return verify([{}], mapping=operations, **options).verdict
+
+
+@pytest.mark.parametrize(
+    "reply", [{}, {"outcome": "412"}, {"error": "Precondition Failed"}, {"result": {"version": None}}]
+)
+@pytest.mark.parametrize("role", ["argument", "value"])
+@pytest.mark.parametrize(
+    ("function", "false", "true"),
+    [
+        ("put", {"value": 2, "if_version": "e0"}, {"value": 2, "if_version": "e1"}),
+        ("put", {"value": 2, "if_absent": True}, {"value": 2, "if_present": True}),
+        ("delete", {"if_value": None}, {"if_value": 1}),
+        ("cas", [0, 2], [1, 2]),
+    ],
+)
+def test_412_is_a_checked_refusal(function: str, false: Any, true: Any, role: str, reply: Any) -> None:
+    verdicts = [check_412({"function": function, role: argument, **reply}) for argument in (false, true)]
+    assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
+
+
+@pytest.mark.parametrize("ok", ["ok", 200, True])
+def test_412_among_explicit_outcomes(ok: Any) -> None:
+    verdicts = [check_412({"function": "cas", "argument": [old, 2]}, ok=ok) for old in (0, 1)]
+    assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
+
+
+def test_other_412s_are_not_refusals() -> None:
+    unconditional = {"value": 2, "if_absent": False, "if_version": None}
+    assert check_412({"function": "put", "argument": unconditional}) is Verdict.HOLDS
+    put = {"function": "put", "argument": {"value": 2, "if_version": "e1"}}
+    assert check_412(put, outcomes={"412": "unknown"}) is Verdict.HOLDS
+    assert check_412(put, datatype="kv") is Verdict.HOLDS
+
+
 def test_options() -> None:
     gap = [PUTS[0], PUTS[2], ("get", KEY, 3)]
     assert (check(gap), check(gap, versions="consecutive")) == (Verdict.HOLDS, Verdict.VIOLATED)

@@ -92,6 +92,7 @@ TWO = [_put(1, 1), _put(2, 2)]
             "no write of key a can have made it",
         ),
         ([*TWO, _watch(1, 1, 2), (*_watch(1)[:2], {"progress": 1})], [3, 4], "progress up to revision 1"),
+        ([_put(1, 1, "b"), _put(2), _watch(1, 1)], [1, 3], "(line 1) made that revision without it"),
         ([_put(1), ("delete", A, 2)], [2], "impossible in any state"),
         ([("put", {**CREATE, "ttl": 1}, True), ("get", A, 9, MUCH_LATER)], [1, 2], "after the expiry set by"),
     ],
@@ -101,6 +102,14 @@ def test_lines_and_wording(calls: Any, lines: list[int], wording: str, tmp_path:
     assert wording in witness.sentence
     assert [row + 1 for row in witness.operations] == lines
     assert not any("concurrent" in detail for detail in witness.details)
+
+
+def test_a_replaced_tag_cites_both_writes(tmp_path: Path) -> None:
+    read = ("get", A, {"version": "x"})
+    path = _write(tmp_path, _put(1), read, _put(2), read)
+    witness = verify(path, model="versioned-kv:versions=tags").level_results[0].anomalies[0].witness
+    assert witness.operations == (0, 2, 3)
+    assert "the version x of key a from p's put (line 1), after p's put (line 3)" in witness.sentence
 
 
 def test_concurrent_writes_of_the_key_are_listed(tmp_path: Path) -> None:
