@@ -14,6 +14,7 @@ from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.mapping import STORE_ROLES, assign_roles, list_words
 from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.formats.columns.table import Table
+from dscheck.histories.sources.column import Mask
 
 COMMANDS: Final = {
     "get": "get read r load lookup find getobject",
@@ -83,10 +84,18 @@ def with_value_columns(table: Table) -> Table:
             continue
         written = set(map(str, (table.argument_field or column).cells.take(is_put).distinct))
         found = column.cells.take(is_get & column.filled).recode(str).map(written.__contains__, np.bool_)
-        if 2 * found.sum() > len(found):
+        if 2 * found.sum() > len(found) or (role == "value" and _has_only_uploads(table, column, is_get)):
             explicit = {**table.roles.explicit, role: column.header}
             table = replace(table, roles=assign_roles(table.roles.headers, explicit))
     return table
+
+
+def _has_only_uploads(table: Table, column: Field, is_get: Mask) -> bool:
+    """Return whether exactly the calls of PutObject fill the column, and no read finds an object."""
+    is_upload = table.calls.names.map(lambda name: simplify(name) == "putobject", np.bool_)
+    if not table.has("outcome") or not is_upload.any() or (column.filled != is_upload).any():
+        return False
+    return set(table.fields["outcome"].words.take(is_get).distinct) <= {"404"}
 
 
 def _guess_role(header: str) -> str:

@@ -22,7 +22,7 @@ from dscheck.histories.formats.columns.key_value.requests import (
 )
 from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
 from dscheck.histories.formats.columns.status.meanings import Status, normalise_word
-from dscheck.histories.history import FAIL, OK
+from dscheck.histories.history import FAIL, NEVER, OK
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
@@ -95,7 +95,27 @@ def _read_refusing_statuses(log: Log) -> Mask:
     log.suspect(
         "succeeded", is_likely, "writes that may have failed although their condition was true", remedy
     )
-    return is_certain | is_missing | is_likely
+    return is_certain | is_missing | is_likely | _read_nil_statuses(log)
+
+
+def _mark_set_replies(log: Log, reply: str) -> Mask:
+    """Return a mask of the calls of SET with this text in a column `reply` that serves as the outcome."""
+    column = log.table.fields.get("outcome")
+    if column is None or simplify(column.header) != "reply" or log.table.error_fields:
+        return np.zeros(len(log.history), np.bool_)
+    rows: Mask = column.cells.take(log.returns).map(lambda cell: cell == reply, np.bool_)
+    return rows & log.mark_commands("set")
+
+
+def _read_nil_statuses(log: Log) -> Mask:
+    """Return a mask of the calls of SET NX or XX whose status is nil, and make them ok."""
+    rows = _mark_set_replies(log, "nil") & log.mark_meaning(Status.UNSTATED)
+    may_be_refused = log.mark_arguments("if_absent", "if_present") & (log.history.returned != NEVER)
+    rows &= may_be_refused[rows].all()  # otherwise nil also stands for no reply
+    log.answer(rows)
+    if rows.any():
+        log.guesses.append(Guess("nil from a conditional write", "the condition was false"))
+    return rows
 
 
 def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
@@ -121,7 +141,7 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
         if not (log.table.headers("outcome", "error") or log.is_named("succeeded")):
             remedy = f"if it is a refusal, use {format_option('columns', f'succeeded={column.header}')}"
             log.suspect("succeeded", is_false, f"false in {column.header}, which may be a timeout", remedy)
-    return yes, no
+    return yes | _mark_set_replies(log, "OK"), no
 
 
 def read_existence(log: Log) -> None:
