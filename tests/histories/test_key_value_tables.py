@@ -122,6 +122,7 @@ def test_twins_have_their_verdicts_also_after_conversion(name: str, tmp_path: Pa
         ("value,etag", "put,k,a,W/e put,k,b,W/e get,k,b,W/e"),
         ("value,ttl", "put,k,a,5000 get,k,a, get,k,,"),
         ("value,ttl_s", "put,k,a,15 get,k,a,15 get,k,a,15"),
+        ("value,nx,result", "put,k,a,1,true get,k,a,,"),
         ("value,lease", "put,k,a,30 get,k,a,"),
         ("value,expected", "put,k,a, get,k,a,a"),
         ("value,expected", "put,k,a,a put,k,b,b get,k,b,"),

@@ -124,6 +124,7 @@ def recognise(table: Table) -> Recognised | None:
     _read_details(log)
     if not log.used and not needs_versioned(table):
         return None
+    replies.check_read_results(log)
     recognised = _finish(log, schema, cells)
     if not has_values and recognised.schema.unused and "value" not in table.named:
         fix = "name it with {columns=value=...}; if the log has none, use {columns=value=}"

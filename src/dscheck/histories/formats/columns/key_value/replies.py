@@ -144,6 +144,14 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
     return yes | _mark_set_replies(log, "OK"), no
 
 
+def check_read_results(log: Log) -> None:
+    """Raise HistoryError if the reads fill the column of written values, and never that of results."""
+    values, results, reads = log.table.argument_field, log.table.result_field, log.mark_ok("get")
+    if values and results and not log.is_named("result") and not results.filled[log.returns[reads]].any():
+        problem = f"the read fills {values.header}, but no read fills {results.header}"
+        log.require(reads & values.filled[log.returns], problem, f"write what it found in {results.header}")
+
+
 def read_existence(log: Log) -> None:
     """Read the replies to HEAD and EXISTS."""
     is_missing = log.history.calls("head") & log.mark_meaning(
