@@ -1,15 +1,19 @@
 """Cases that small random histories do not reach: bad input, vacuity, clocks, and long runs with timeouts."""
 
 import json
+from pathlib import Path
 
 import pytest
-from benchmarks.versioned_kv.bugs import BUGS
-from benchmarks.versioned_kv.simulation import Simulation, format_lines
-from benchmarks.versioned_kv.workload import Settings
 
 from dscheck import verify
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(Path(__file__).parents[2])
+    from benchmarks.versioned_kv.bugs import BUGS
+    from benchmarks.versioned_kv.simulation import Simulation, format_lines
+    from benchmarks.versioned_kv.workload import Settings
 
 SECOND = 10**9
 HEADER = {"dscheck": 1, "datatype": "versioned-kv"}
@@ -92,6 +96,12 @@ def test_a_conditional_delete_of_no_keys_may_be_a_refusal(check, expected, verdi
 def test_only_an_open_range_may_count_keys_that_the_log_never_names(check, keys, verdict):
     calls = [("put", "a", 1, None), ("delete", None, keys, 2)]
     assert check(*calls, initial="unknown").verdict is verdict
+
+
+@pytest.mark.parametrize(("created", "verdict"), [(2, Verdict.HOLDS), (3, Verdict.VIOLATED)])
+def test_an_initial_entry_was_not_created_after_its_last_write(check, created, verdict):
+    read = ("get", "a", None, {"version": 2, "created": created, "revision": 4})
+    assert check(read, read, initial="unknown").verdict is verdict
 
 
 def test_a_refused_expire_shows_that_initial_entries_may_expire(check):

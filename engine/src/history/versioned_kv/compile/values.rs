@@ -124,6 +124,9 @@ impl<'a> Fields<'a> {
 
     pub fn natural(&mut self, name: &str) -> Parsed<Option<i64>> {
         match self.take(name) {
+            Some(code) if matches!(self.values.scalar(code), Scalar::Text(_)) => {
+                expected(name, "an integer without quotes", code)
+            }
             Some(code) if !(0..COMPOUND_BASE).contains(&code) => {
                 expected(name, "an integer from 0 to 2^60", code)
             }

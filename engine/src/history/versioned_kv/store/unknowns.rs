@@ -71,8 +71,9 @@ impl Store<'_> {
         }
         let (mut least, mut greatest) = match field {
             Field::Writes => (1, i64::MAX),
-            Field::Version | Field::Created if self.problem.versions.are_revisions() => {
-                (1, self.first_revision)
+            Field::Created => (1, self.first_revision.min(entry[Field::Version])),
+            Field::Version if self.problem.versions.are_revisions() => {
+                (entry.get(Field::Created).unwrap_or(1), self.first_revision)
             }
             _ if key == self.problem.schema.compaction() => (-1, self.first_revision),
             _ => (NIL + 1, i64::MAX),
