@@ -1,16 +1,16 @@
 """Cases that small random histories do not reach: bad input, vacuity, clocks, and long runs with timeouts."""
 
 import json
-from pathlib import Path
 
 import pytest
 
 from dscheck import verify
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from source_tree import ROOT
 
 with pytest.MonkeyPatch.context() as patch:
-    patch.syspath_prepend(Path(__file__).parents[2])
+    patch.syspath_prepend(ROOT)
     from benchmarks.versioned_kv.bugs import BUGS
     from benchmarks.versioned_kv.simulation import Simulation, format_lines
     from benchmarks.versioned_kv.workload import Settings

@@ -11,6 +11,7 @@ import numpy as np
 from dscheck.common.option_names import format_option
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.histories.history import History
+from dscheck.histories.values import ATOM, COMPOUND
 
 _CONDITIONS: Final = frozenset(("if_absent", "if_present", "if_value", "if_version"))
 
@@ -19,7 +20,8 @@ def add_model_advice(history: History, results: list[LevelResult]) -> list[Level
     """Add the advice to each witness of a `kv`, if an argument is a map with a value and a condition."""
     if not any(result.anomalies for result in results):
         return results
-    arguments = map(history.values.value, np.unique(history.argument).tolist())
+    is_compound = history.calls("put") & (history.argument >= COMPOUND) & (history.argument < ATOM)
+    arguments = map(history.values.value, np.unique(history.argument[is_compound]).tolist())
     if not any(isinstance(one, Mapping) and "value" in one and _CONDITIONS & set(one) for one in arguments):
         return results
     advice = (

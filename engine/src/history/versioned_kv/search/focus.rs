@@ -10,6 +10,9 @@ use crate::history::versioned_kv::conflict::{Conflict, Kind};
 use crate::history::versioned_kv::operation::{Moment, Span, contains, only};
 use crate::history::versioned_kv::store::Choices;
 
+/// Long backtracking would blame every key, and make each step slow. The first ones are closest to the cause.
+const MAX_BLAMED: usize = 64;
+
 impl Search<'_> {
     /// Returns why an operation cannot be next, with its first choices.
     fn find_conflict(&mut self, index: usize) -> Option<Conflict> {
@@ -78,6 +81,7 @@ impl Search<'_> {
 
     pub(super) fn blame(&mut self, focus: Option<Vec<Span>>) {
         add_spans(&mut self.blamed, &focus.unwrap_or_default());
+        self.blamed.truncate(MAX_BLAMED);
     }
 
     pub(super) fn is_in_focus(&mut self, index: usize, focus: Option<&[Span]>) -> bool {
