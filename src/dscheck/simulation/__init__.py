@@ -1,0 +1,1 @@
+"""Deterministic simulation of node programs that speak Maelstrom's protocol."""

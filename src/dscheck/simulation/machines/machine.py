@@ -1,0 +1,105 @@
+"""The interface between a run and the processes and files of one node. All times are in nanoseconds."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from typing import ClassVar, NamedTuple
+
+
+class Chunk(NamedTuple):
+    """The bytes of one write. They need not be whole lines."""
+
+    time: int
+    data: bytes
+
+
+class Turn(NamedTuple):
+    """What a program did in one call of `Machine.run`."""
+
+    time: int
+    """The machine's time at the end."""
+    wake_time: int | None
+    """When it needs its next turn, if no input arrives before. None if it only waits for input."""
+    output: list[Chunk]
+    log: list[Chunk]
+    """Its standard error."""
+    exit_status: int | None = None
+    """None while the program runs. Minus the signal's number if a signal ended it."""
+
+
+@dataclass(slots=True)
+class Caveats:
+    """What a program did that the simulation does not cover."""
+
+    system_calls: set[str] = field(default_factory=set)
+    """The calls that are neither simulated nor known to be deterministic. The kernel executed them."""
+    syncs: set[str] = field(default_factory=set)
+    """The ways of syncing that are not modelled. After one, a power loss keeps all data of that machine."""
+    outside_files: set[str] = field(default_factory=set)
+    """The paths outside its own folders that it tried to write. On an isolated machine that fails."""
+    was_preempted: bool = False
+    """Whether a thread was interrupted in real time, because it made no system call for too long."""
+
+    def update(self, other: Caveats) -> None:
+        self.system_calls |= other.system_calls
+        self.syncs |= other.syncs
+        self.outside_files |= other.outside_files
+        self.was_preempted |= other.was_preempted
+
+
+class Machine(ABC):
+    """One node's processes, clock and disk. The disk starts empty, and survives restarts."""
+
+    def __init__(self) -> None:
+        self.caveats = Caveats()
+        self.clock_offset = 0
+        """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
+
+    @abstractmethod
+    def start(self, seed: int) -> None:
+        """Start the program, which then needs a turn. The seed, below 2**63, decides entropy and schedule.
+
+        Raises DscheckError if the program cannot be executed.
+        """
+
+    @abstractmethod
+    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+        """Append `data` to the program's input, and run it from `now` for as long as it has work by `until`.
+
+        A machine that is already past `now` goes on from its own time, so the input arrives later. With
+        `stop_at_output`, the turn ends directly after the first write that completes a line of output.
+        """
+
+    @abstractmethod
+    def set_paused(self, is_paused: bool) -> None:
+        """Suspend or resume the program. A paused machine must get no turn."""
+
+    @abstractmethod
+    def kill(self) -> None:
+        """End all processes, if there are any, and discard unread input. The files stay as they are."""
+
+    @abstractmethod
+    def lose_power(self) -> int:
+        """Kill the program, and return each file to its last sync. Return how many files lost data."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """End all processes, and delete the files."""
+
+
+class Host(ABC):
+    """Creates the machines for one program. It serves any number of runs, also in forked processes."""
+
+    is_virtual: ClassVar[bool]
+    """Whether time is simulated. Otherwise a run must follow the real clock, and does not repeat."""
+    is_isolated: bool = False
+    """Whether each machine has its own process ids, /tmp and network, and can write no other files."""
+
+    @abstractmethod
+    def create_machine(self) -> Machine:
+        """Return a new machine, which runs on the cores that the calling thread may use."""
+
+    @abstractmethod
+    def close(self) -> None:
+        """Release what the host holds. Close its machines first."""

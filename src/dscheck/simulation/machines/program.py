@@ -1,0 +1,67 @@
+"""A node's command line and environment, in a form that does not depend on the working directory."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+
+_SEARCH_PATHS: Final = ("PATH", "LD_LIBRARY_PATH", "PYTHONPATH", "NODE_PATH", "CLASSPATH", "GEM_PATH")
+_INHERITED: Final = (*_SEARCH_PATHS, "HOME", "JAVA_HOME", "GEM_HOME", "DOTNET_ROOT")
+"""The size of the environment decides the addresses on the stack, so a node inherits only these variables."""
+
+
+@dataclass(frozen=True, slots=True)
+class Program:
+    command: tuple[str, ...]
+    """The first word is the absolute path of the executable."""
+    environment: Mapping[str, str]
+    """The complete environment."""
+
+    @classmethod
+    def resolve(cls, command: Sequence[str], variables: Mapping[str, str] | None = None) -> Program:
+        """Find the executable, and make each argument that names existing code or a file absolute.
+
+        A node starts in an empty folder of its own. Raises DscheckError if there is no such executable.
+        """
+        if not command:
+            raise DscheckError("the node's command is missing; write it last, as in `-- ./node`")
+        environment = {name: os.environ[name] for name in _INHERITED if name in os.environ}
+        environment |= {"LANG": "C.UTF-8", "TZ": "UTC", **(variables or {})}
+        for name in environment.keys() & _SEARCH_PATHS:
+            environment[name] = _resolve_search_path(environment[name])
+        words = [_find_executable(command[0], environment.get("PATH"))]
+        for word in command[1:]:
+            if words[-1] in ("-cp", "-classpath", "--class-path"):
+                words.append(_resolve_search_path(word))
+            else:
+                words.append(os.path.abspath(word) if _is_input(word) else word)
+        if "-m" in words and Path(words[0]).name.startswith("python"):
+            environment.setdefault("PYTHONPATH", str(Path.cwd()))
+        return cls(tuple(words), environment)
+
+
+def _is_input(word: str) -> bool:
+    """Return whether an argument names a file or a package. Any other folder may be meant for data."""
+    entry_points = (os.path.join(word, name) for name in ("__main__.py", "package.json"))
+    is_path = "/" in word or "." in word  # a bare word may be a subcommand that is named like a file
+    return is_path and any(map(os.path.isfile, (word, *entry_points)))
+
+
+def _resolve_search_path(text: str) -> str:
+    return os.pathsep.join(os.path.abspath(part) for part in text.split(os.pathsep) if part)
+
+
+def _find_executable(name: str, search_path: str | None) -> str:
+    if found := shutil.which(name, path=search_path):
+        return os.path.abspath(found)
+    if not os.path.isfile(name):
+        raise DscheckError(f"cannot find the program {name!r}; build it first, or correct its path")
+    if os.access(name, os.X_OK):
+        raise DscheckError(f"{name!r} is not on the PATH; write ./{name}")
+    raise DscheckError(f"{name!r} is not executable; use `chmod +x`, or put its interpreter before it")
