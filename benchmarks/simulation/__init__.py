@@ -1,0 +1,1 @@
+"""Whether simulated runs repeat, and how fast they are, in five languages."""
