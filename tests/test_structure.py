@@ -38,6 +38,7 @@ LAYERS = [
     ["dscheck.histories"],
     ["dscheck.recording"],
     ["dscheck.consistency"],
+    ["dscheck.simulation"],
     ["dscheck.checker.notation"],
     ["dscheck.checker.catalogue", "dscheck.checker.plain"],
     ["dscheck.checker.rules"],
@@ -53,7 +54,12 @@ LAYERS = [
 """From the bottom up: a module imports from its own layer and from lower ones."""
 
 INDEPENDENT = {
-    "dscheck.checker": ("dscheck.histories", "dscheck.recording", "dscheck.consistency"),
+    "dscheck.checker": (
+        "dscheck.histories",
+        "dscheck.recording",
+        "dscheck.consistency",
+        "dscheck.simulation",
+    ),
     "dscheck.consistency": ("dscheck.recording",),
 }
 """Lower layers that a package does not import either."""

@@ -1,13 +1,15 @@
-"""Atomic file writes, and backups of the files that they replace."""
+"""Atomic file writes, backups of the files that they replace, and new folders."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 from typing import Final
+
+from dscheck.common.errors import DscheckError
 
 _LONGEST_STEM: Final = 240
 """Bytes of a file's name that the name of its backup keeps: most file systems allow 255 in all."""
@@ -76,6 +78,27 @@ def check_writable(file: Path) -> None:
         temp.write_bytes(bytes(4096))  # a full disk still allows creating empty files
     finally:
         temp.unlink()
+
+
+@contextmanager
+def create_folder(path: Path, numbered: bool) -> Iterator[Path]:
+    """Create a new folder, and remove it after the block if it is still empty. Raises DscheckError."""
+    names = (path.with_name(f"{path.name}-{number}") for number in count(1)) if numbered else [path]
+    for folder in names:
+        try:
+            folder.mkdir(parents=True)
+            break
+        except FileExistsError:
+            continue
+        except OSError as error:
+            raise DscheckError(f"cannot write to {folder}: {error.strerror or error}") from error
+    else:
+        raise DscheckError(f"{path} already exists: name a new folder")
+    try:
+        yield folder
+    finally:
+        with suppress(OSError):  # not empty
+            folder.rmdir()
 
 
 def _temp_folder() -> Path:

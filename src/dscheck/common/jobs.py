@@ -1,4 +1,4 @@
-"""The parallel jobs of `mutate` and `sweep`: their pool, and the user's files that a cluster needs for them.
+"""The jobs of `mutate`, `sweep` and `simulate`: their pool, and the user's files that a cluster needs.
 
 `Pool.run` schedules the jobs. Its workers are forked processes if a job computes in Python, and threads if a
 job only waits for another process or machine.
@@ -23,6 +23,7 @@ from queue import SimpleQueue
 from tempfile import TemporaryDirectory
 from typing import Generic, TypeVar, cast
 
+from dscheck.common.cluster import ClusterError
 from dscheck.common.importing import sibling_modules
 from dscheck.common.parent import exit_with_parent
 
@@ -198,3 +199,26 @@ class Sources:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (folder / name).write_bytes(content)
             yield folder / self.file.name
+
+
+def require_importable(cls: type) -> None:
+    """Raise ClusterError unless another machine can import the class."""
+    if cls.__module__ == "__main__" or cls.__qualname__ != cls.__name__:
+        raise ClusterError(
+            f"a cluster cannot import {cls.__qualname__}: define it at the top level of a file of its own"
+        )
+
+
+@contextmanager
+def temporary_imports(folder: Path) -> Iterator[None]:
+    """Undo the imports from a folder afterwards: a later shard may bring other versions of its modules."""
+    modules, path = dict(sys.modules), list(sys.path)
+    try:
+        yield
+    finally:
+        sys.path[:] = path
+        for name, module in list(sys.modules.items()):
+            places = [vars(module).get("__file__"), *vars(module).get("__path__", ())]
+            if any(str(place).startswith(str(folder)) for place in places):
+                del sys.modules[name]
+        sys.modules.update(modules)

@@ -110,6 +110,8 @@ VALIDATION: Final = Format("validation", "a saved trace validation")
 CONFORMANCE: Final = Format("conformance", "a saved conformance test")
 SWEEP: Final = Format("sweep", "a sweep table")
 STATISTICS: Final = Format("statistics", "the statistics of a history")
+SIMULATION: Final = Format("simulation", "the result of a simulation")
+PLAN: Final = Format("plan", "the plan of a simulated run")
 MATRIX: Final = Format("matrix", "a row of an anomaly matrix")
 
 

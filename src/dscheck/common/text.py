@@ -11,7 +11,7 @@ _FIRST_COLUMN: Final = re.compile(r" *\S+(?: \S+)*(?<![.:;?!])  +(?=\S)")
 """Matches the first column of a table row and the gap after it, but not a gap between sentences."""
 _COMMAND_START: Final = (
     r"(?:pip install|dscheck (?:conform|convert|explore|follow|graph|matrix|models|mutate|new|prove|record"
-    r"|replay|resume|stats|sweep|verify))\b"
+    r"|replay|resume|simulate|stats|sweep|verify))\b"
 )
 _UNBREAKABLE: Final = re.compile(
     rf" *(?:`{_COMMAND_START}[^`]*`\S*"  # a command in backticks

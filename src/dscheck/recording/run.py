@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import Any, Final
 from dscheck._compat import aliases
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
+from dscheck.common.files import create_folder
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
@@ -99,7 +100,7 @@ class Run:
         with (
             limit_starts(self.start_timeout),
             closing(create_network(self._built_in_faults, self.database, nodes)) as network,
-            _create_folder(into, numbered) as folder,
+            create_folder(into, numbered) as folder,
             _tolerate_leftover_schema(folder, report),
             self.database.started(
                 self.level,
@@ -317,27 +318,6 @@ class Run:
                 router.handle(error)
                 if not client.session.is_open:
                     pause = max(pause, _RECONNECT_SECONDS)
-
-
-@contextmanager
-def _create_folder(path: Path, numbered: bool) -> Iterator[Path]:
-    """Create a new folder, and remove it after the block if it is still empty. Raises DscheckError."""
-    names = (path.with_name(f"{path.name}-{number}") for number in count(1)) if numbered else [path]
-    for folder in names:
-        try:
-            folder.mkdir(parents=True)
-            break
-        except FileExistsError:
-            continue
-        except OSError as error:
-            raise DscheckError(f"cannot write to {folder}: {error.strerror or error}") from error
-    else:
-        raise DscheckError(f"{path} already exists: name a new folder")
-    try:
-        yield folder
-    finally:
-        with suppress(OSError):  # not empty
-            folder.rmdir()
 
 
 @contextmanager

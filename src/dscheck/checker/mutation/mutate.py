@@ -10,7 +10,7 @@ from time import monotonic
 from typing import Annotated, Any
 
 from dscheck.checker.mutation.outcome import Mutant, Mutation
-from dscheck.checker.mutation.parallel import Results, check_locally, check_on_cluster, require_importable
+from dscheck.checker.mutation.parallel import Results, check_locally, check_on_cluster
 from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
@@ -34,6 +34,7 @@ from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
+from dscheck.common.jobs import require_importable
 from dscheck.common.limits import Progress
 from dscheck.common.options import (
     ALLOW_VACUOUS,
@@ -147,7 +148,7 @@ def mutate(
     instance = resolve_model(model, params, mutate)
     build_request(type(instance), options)  # refuses conflicting options before a cluster starts
     if cluster is not None:
-        require_importable(instance)
+        require_importable(type(instance))
     with connected(cluster) as machines:
         trial = Trial(
             instance, options, workers=workers, progress=progress, raise_on_interrupt=raise_on_interrupt

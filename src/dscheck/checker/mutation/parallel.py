@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Generator, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Generator, Iterable, Mapping
 from dataclasses import dataclass, replace
 from importlib import import_module
-from pathlib import Path
 from typing import Any, Final
 
 from dscheck._engine import resident_bytes
@@ -16,7 +13,7 @@ from dscheck.checker.mutation.outcome import Mutant
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
 from dscheck.common.cluster import Cluster, ClusterError
-from dscheck.common.jobs import ProcessPool, Sources, can_fork
+from dscheck.common.jobs import ProcessPool, Sources, can_fork, temporary_imports
 from dscheck.common.resources import default_memory
 
 Results = Generator[Mutant | None, None, None]
@@ -56,15 +53,6 @@ class _Shard:
     tasks: list[Task]
 
 
-def require_importable(model: Model) -> None:
-    """Raise ClusterError unless another machine can import the model's class."""
-    cls = type(model)
-    if cls.__module__ == "__main__" or cls.__qualname__ != cls.__name__:
-        raise ClusterError(
-            f"a cluster cannot import {cls.__qualname__}: define it at the top level of a file of its own"
-        )
-
-
 def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> Results:
     """Run the tasks in shards, with one core each."""
     cls, listed = type(trial.model), list(tasks)
@@ -80,23 +68,8 @@ def check_on_cluster(trial: Trial, tasks: Iterable[Task], cluster: Cluster) -> R
 def _check_shard(shard: _Shard) -> list[Mutant | None]:
     if shard.sources is None:
         return _check_tasks(getattr(import_module(shard.module), shard.name), shard)
-    with shard.sources.unpack() as file, _temporary_imports(file.parent):
+    with shard.sources.unpack() as file, temporary_imports(file.parent):
         return _check_tasks(load_class(file, shard.name), shard)
-
-
-@contextmanager
-def _temporary_imports(folder: Path) -> Iterator[None]:
-    """Undo the imports from a folder afterwards: a later shard may bring other versions of its modules."""
-    modules, path = dict(sys.modules), list(sys.path)
-    try:
-        yield
-    finally:
-        sys.path[:] = path
-        for name, module in list(sys.modules.items()):
-            places = [vars(module).get("__file__"), *vars(module).get("__path__", ())]
-            if any(str(place).startswith(str(folder)) for place in places):
-                del sys.modules[name]
-        sys.modules.update(modules)
 
 
 def _check_tasks(cls: type[Model], shard: _Shard) -> list[Mutant | None]:
