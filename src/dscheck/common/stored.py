@@ -78,7 +78,7 @@ class Format:
         """Raise StoredFileError unless the data is of a readable version and has the shape."""
         if isinstance(data, Mapping):  # the version comes first: a later one may have another shape
             self.check(data.get("schema"), source)
-        if problem := next(_mismatches(data, shape, ""), None):
+        if problem := find_mismatch(data, shape):
             raise StoredFileError(f"{source} is damaged: {fix} ({problem})")
 
     def read(self, file: Path, shape: Shape, fix: str) -> dict[str, Any]:
@@ -121,6 +121,11 @@ def _check_depth(data: object, allowed: int = _MAX_DEPTH) -> None:
     if isinstance(data, dict | list):
         for inner in data.values() if isinstance(data, dict) else data:
             _check_depth(inner, allowed - 1)
+
+
+def find_mismatch(value: object, shape: Shape, name: str = "") -> str | None:
+    """Describe the first place where the value, which is called `name`, differs from the shape."""
+    return next(_mismatches(value, shape, name), None)
 
 
 def _mismatches(value: Any, shape: Shape, path: str) -> Iterator[str]:

@@ -109,7 +109,7 @@ _SERVER_FAULTS: Final[Mapping[str, Callable[[System, Sequence[int]], AbstractCon
 }
 
 
-_PARTITIONS: Final[Mapping[str, Callable[[int, int, int], bool]]] = {
+PARTITIONS: Final[Mapping[str, Callable[[int, int, int], bool]]] = {
     "partition:leader": lambda source, target, size: 0 in (source, target),
     "partition:follower": lambda source, target, size: size - 1 in (source, target),
     "partition:halves": lambda source, target, size: (source < size // 2) != (target < size // 2),
@@ -128,10 +128,10 @@ _PACKET_FAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
 }
 """Settings for `Network.shape`. They apply between all nodes, or between a single node and its clients."""
 
-_MULTI_NODE_FAULTS: Final = (*_PARTITIONS, "duplicate", FAILOVER)
+_MULTI_NODE_FAULTS: Final = (*PARTITIONS, "duplicate", FAILOVER)
 """Faults that are meaningless, or reveal nothing, between a single node and its clients."""
 
-_NETWORK_FAULTS: Final = (*_PARTITIONS, *_PACKET_FAULTS, FAILOVER)
+_NETWORK_FAULTS: Final = (*PARTITIONS, *_PACKET_FAULTS, FAILOVER)
 
 FAULTS: Final = (
     *(f"{action}{target}" for action in _SERVER_FAULTS for target in ("", ":leader", ":all")),
@@ -191,7 +191,7 @@ def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
     if fault in _PACKET_FAULTS:
         return _PACKET_FAULTS[fault]
     links = permutations(range(len(nodes)), 2)
-    is_cut = _PARTITIONS[fault]
+    is_cut = PARTITIONS[fault]
     return {
         "cut": [
             (nodes[source], nodes[target]) for source, target in links if is_cut(source, target, len(nodes))

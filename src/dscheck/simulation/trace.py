@@ -1,0 +1,97 @@
+"""What happened in a run, as data that can be pickled. Times are nanoseconds since the run began."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+from dscheck.common.account import Account, Doubt
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.plan import Plan, Settings, get_fault_kind
+
+Fate = Literal["delivered", "delayed", "duplicated", "dropped", "partitioned", "down", "pending"]
+"""A `duplicated` message is the extra copy. With `down`, the receiver was killed. A `pending` message was
+still on its way at the end."""
+
+
+@dataclass(slots=True)
+class Message:
+    sender: str
+    """Who wrote it. The `src` of a forwarded message may differ."""
+    receiver: str
+    line: bytes
+    """JSON with `src`, `dest` and `body`, without a line break."""
+    sent: int
+    received: int | None = None
+    fate: Fate = "pending"
+
+
+@dataclass(slots=True)
+class Fault:
+    """One occurrence of a fault."""
+
+    name: str
+    begin: int
+    end: int
+    nodes: tuple[str, ...]
+    """Its targets. For a partition, the nodes that lose the most links."""
+    detail: str = ""
+    has_struck: bool = False
+    """Whether it affected a message or a running program."""
+
+    @property
+    def kind(self) -> str:
+        return get_fault_kind(self.name)
+
+
+class Failure(NamedTuple):
+    """A finding about one node, which ends the run."""
+
+    kind: Literal["exit", "broken line", "flood", "hang"]
+    node: str
+    text: str
+    """A sentence that starts with the node's name."""
+
+
+class Limit(NamedTuple):
+    """A limit that ended the run early, so that it cannot pass."""
+
+    kind: Literal["messages", "output", "time"]
+    doubt: Doubt
+
+
+class RunEnded(Exception):  # noqa: N818 - it is control flow
+    """Leaves the event loop."""
+
+    def __init__(self, cause: Failure | Limit) -> None:
+        self.cause = cause
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Run:
+    settings: Settings
+    plan: Plan
+    history: bytes
+    """A history.jsonl, with the faults as events and the account in its header."""
+    messages: Sequence[Message]
+    """In the order of sending."""
+    faults: Sequence[Fault]
+    step_descriptions: Sequence[str]
+    """One for each step of the plan, without its time."""
+    logs: Mapping[str, bytes]
+    """The end of each node's standard error."""
+    failure: Failure | None
+    limit: Limit | None
+    outcomes: Mapping[str, Mapping[str, int]]
+    """For each function, how many calls were `ok`, `failed` and `unknown`."""
+    account: Account
+    caveats: Caveats
+    latency: int
+    start_time: int
+    """When all nodes were initialised. The times of the plan count from here."""
+    recovery_time: int
+    """When the recovery phase began, or else the end of the run."""
+    simulated_time: int
+    digest: str
+    """Of the messages and the history: equal if a run repeats exactly."""
