@@ -2,13 +2,12 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"log"
-	"maps"
-	"math/rand"
+	"math/big"
 	"os"
-	"slices"
 	"sync"
 	"time"
 )
@@ -44,7 +43,11 @@ func send(src, dest string, body object) {
 }
 
 func list(set map[int]bool) []int {
-	return slices.AppendSeq([]int{}, maps.Keys(set))
+	values := []int{}
+	for value := range set {
+		values = append(values, value)
+	}
+	return values
 }
 
 func store(values ...int) {
@@ -64,10 +67,12 @@ func store(values ...int) {
 
 func gossip(name, peer string) {
 	for {
-		time.Sleep(time.Duration(200+rand.Intn(200)) * time.Millisecond)
+		nonce, err := rand.Int(rand.Reader, big.NewInt(1<<32))
+		check(err)
+		time.Sleep(time.Duration(200+nonce.Int64()%200) * time.Millisecond)
 		mutex.Lock()
 		if values := list(unacked[peer]); len(values) > 0 {
-			send(name, peer, object{"type": "gossip", "messages": values, "nonce": rand.Int31(), "time": time.Now().UnixNano()})
+			send(name, peer, object{"type": "gossip", "messages": values, "nonce": nonce, "time": time.Now().UnixNano()})
 		}
 		mutex.Unlock()
 	}
@@ -82,7 +87,10 @@ func handle(request message) {
 	case "init":
 		for _, peer := range body.NodeIDs {
 			if peer != request.Dest {
-				unacked[peer] = maps.Clone(seen)
+				unacked[peer] = map[int]bool{}
+				for value := range seen {
+					unacked[peer][value] = true
+				}
 				go gossip(request.Dest, peer)
 			}
 		}

@@ -1,0 +1,47 @@
+"""The bugs that `node/` can switch on, each with a setup in which it can show."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+
+@dataclass(frozen=True)
+class Setup:
+    program: str
+    workload: str
+    faults: tuple[str, ...] = ()
+    nodes: int = 3
+
+
+BUGS: Final = {
+    "no_fsync": Setup("raft", "lin-kv", ("power",)),
+    "vote_not_persisted": Setup("raft", "lin-kv", ("kill", "partition", "delay")),
+    # Of three nodes, one vote and the candidate's own are already a majority.
+    "duplicate_votes": Setup("raft", "lin-kv", ("duplicate", "partition"), nodes=5),
+    "longest_log_wins": Setup("raft", "lin-kv", ("partition",)),
+    "commits_old_term": Setup("raft", "txn-list-append", ("partition", "kill")),
+    "commits_without_quorum": Setup("raft", "kafka", ("partition",)),
+    "late_append_truncates": Setup("raft", "txn-list-append", ("delay", "duplicate", "kill")),
+    "no_deduplication": Setup("raft", "txn-list-append", ("duplicate",)),
+    "timeout_as_failure": Setup("raft", "txn-rw-register", ("drop",)),
+    "stale_leader_read": Setup("raft", "lin-kv", ("partition",)),
+    "new_leader_read": Setup("raft-lease", "lin-kv", ("kill",)),
+    "lease_on_wall_clock": Setup("raft-lease", "lin-kv", ("clock", "partition")),
+    "no_retry": Setup("set", "broadcast", ("drop",)),
+    "ack_clears_outbox": Setup("set", "broadcast", ("delay",)),
+    "outbox_not_restored": Setup("set", "broadcast", ("kill",)),
+    "ack_before_write": Setup("set", "g-set", ("kill",)),
+    "lost_update": Setup("counter", "g-counter"),
+    "no_version_check": Setup("counter", "g-counter", ("delay", "duplicate")),
+    "merge_by_maximum": Setup("counter", "pn-counter"),
+    "stale_seq_kv_read": Setup("seq-kv", "g-counter"),
+    "retry_not_idempotent": Setup("lin-kv", "pn-counter", ("drop", "pause")),
+    "retry_keeps_reads": Setup("lin-kv", "txn-list-append", ("delay",)),
+    "offsets_without_cas": Setup("lin-kv", "kafka", ("delay",)),
+    "lock_without_fencing": Setup("lock", "txn-list-append", ("pause",)),
+    "ids_from_clock": Setup("clock-ids", "unique-ids", ("clock",)),
+    "rename_without_fsync": Setup("block-ids", "unique-ids", ("power",)),
+    "overwrite_in_place": Setup("block-ids", "unique-ids", ("kill",)),
+    "interleaved_output": Setup("echo", "echo"),
+}
