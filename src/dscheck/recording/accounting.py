@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import ceil
 from pathlib import Path
@@ -70,7 +70,8 @@ class Evidence:
 
     def build_account(self, history: Path, redact: Callable[[str], str]) -> Account:
         """Return the account of the run; `redact` masks passwords in the system's errors."""
-        outcomes = _count_outcomes(history)
+        with history.open("rb") as lines:
+            outcomes = count_outcomes(lines)
         calls = (Exercise(f"{name} call", sum(parts.values()), parts) for name, parts in outcomes.items())
         faults = (_count_injections(name, injections) for name, injections in self.faults.items())
         exercised = [*calls, *faults]
@@ -142,20 +143,19 @@ def _count_injections(name: str, injections: Sequence[Injection]) -> Exercise:
     return Exercise(f"{name} fault", len(injections), parts)
 
 
-def _count_outcomes(history: Path) -> dict[str, dict[str, int]]:
-    """Count the outcomes of each function in a recorded file.
+def count_outcomes(lines: Iterable[bytes]) -> dict[str, dict[str, int]]:
+    """Count the outcomes of each function in the lines of a recorded history.
 
     A call that never returned counts as unknown.
     """
     counts = defaultdict[bytes, Counter[bytes]](Counter)
     counts_by_process: dict[bytes, Counter[bytes]] = {}
-    with history.open("rb") as lines:
-        for event in filter(None, map(_EVENT.match, lines)):
-            kind, process, function = event.groups()
-            if function:
-                counts_by_process[process] = counts[function]
-            if process in counts_by_process:
-                counts_by_process[process][kind] += 1
+    for event in filter(None, map(_EVENT.match, lines)):
+        kind, process, function = event.groups()
+        if function:
+            counts_by_process[process] = counts[function]
+        if process in counts_by_process:
+            counts_by_process[process][kind] += 1
     return {
         json.loads(name): {
             "ok": events[b"ok"],

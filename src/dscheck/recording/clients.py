@@ -88,7 +88,7 @@ class ClientProcesses:
         threads.start(numbers)
         while os.getppid() == parent:
             if (pipe.poll(_POLL_SECONDS) and threads.stop(_POLL_SECONDS)) or threads.failure:
-                pipe.send(threads.failure and _format_error(threads.failure))
+                pipe.send(threads.failure and format_error(threads.failure))
                 break
         threads.stop(_GRACE_SECONDS)
 
@@ -124,7 +124,7 @@ class ClientProcesses:
                 pipe.close()
 
 
-def _format_error(error: BaseException) -> str:
+def format_error(error: BaseException) -> str:
     """Format an error with its last line of user code, because a traceback cannot be sent to the parent."""
     if isinstance(error, DscheckError):
         return str(error)

@@ -21,7 +21,7 @@ _MAELSTROM_LEVELS: Final = {
     "lin-kv": ("linearizable",),
 }
 """The transactional workloads take theirs from `--consistency-models`."""
-_ELLE_NAMES: Final = {
+ELLE_NAMES: Final = {
     "causal-cerone": "causal",
     "parallel-snapshot-isolation": "parallel-snapshot",
     "conflict-serializable": "serializable",
@@ -65,7 +65,7 @@ def choose_levels(history: History) -> tuple[tuple[str, ...], tuple[Guess, ...]]
 def _translate_models(history: History, models: object) -> tuple[str, ...]:
     """Return the isolation levels for Elle's comma-separated consistency models."""
     names = str(models or "strict-serializable").lower().replace(",", " ").split()
-    levels = tuple(isolation_levels.canonicalize(_ELLE_NAMES.get(name, name)) for name in names)
+    levels = tuple(isolation_levels.canonicalize(ELLE_NAMES.get(name, name)) for name in names)
     for name, level in zip(names, levels, strict=True):
         if level not in isolation_levels.LEVELS:
             raise DscheckError(

@@ -90,7 +90,7 @@ class LogFile:
             if self.events and not self._file.closed:
                 try:  # other threads may append meanwhile
                     self._write_text(
-                        "".join([_format_event(self.events.popleft()) for _ in range(len(self.events))])
+                        "".join([format_event(self.events.popleft()) for _ in range(len(self.events))])
                     )
                 except Exception as error:
                     self._failure = error
@@ -146,7 +146,7 @@ class SharedFile(LogFile):
 
         Raises DscheckError, because a client would mistake an OSError for a network error.
         """
-        line = _format_event(event).encode("ascii")
+        line = format_event(event).encode("ascii")
         with suppress(OSError):
             if not self._has_failed[0] and self._appender.write(line) == len(line):
                 return
@@ -198,7 +198,7 @@ def snapshot_json(value: Any) -> Json:
     return Json(dumps(to_json(value), allow_nan=False))
 
 
-def _format_event(event: RawEvent) -> str:
+def format_event(event: RawEvent) -> str:
     kind, time, process, name, value, key = event
     prefix = f'{{"type":"{kind}","time":{time}'
     if kind == "invoke":

@@ -1,0 +1,151 @@
+"""The verdict on one run: its history is checked at the levels of its workload."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from dscheck.common.account import Account, Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.caveats.vacuity import measure_activity
+from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.interpretation.workloads import ELLE_NAMES
+from dscheck.consistency.levels import resolve
+from dscheck.consistency.replication import availability
+from dscheck.consistency.verification import Verification
+from dscheck.consistency.verify import verify
+from dscheck.histories.formats import native
+from dscheck.histories.history import OK, History
+from dscheck.simulation.trace import Run
+from dscheck.simulation.workloads import WorkloadFactory
+
+_LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
+"""A comma, unless it separates the parameters of one level."""
+_NOTHING_TESTED: Final = "nothing was tested"
+_READ_WRITE_TYPES: Final = ("register", "cas-register", "set", "counter", "log", "list-append", "rw-register")
+_FAILURE_PHRASES: Final = {
+    "exit": "has a node that exited",
+    "broken line": "has a node that broke the protocol",
+    "flood": "has a node that flooded the network",
+    "hang": "has a node that hung",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class RunCheck:
+    """The result of `check_run`."""
+
+    verdict: Verdict
+    phrase: str
+    """What follows "run 17" in a sentence, such as "is not linearizable"."""
+    verification: Verification | None
+    """None if the run has no call."""
+    signature: frozenset[str] = frozenset()
+    """The names of the anomalies, or the kind of the node's failure. It has no keys, values or times."""
+    reason: str = ""
+    """Why the run is undecided."""
+    is_vacuous: bool = False
+    """Whether it is undecided only because its calls tested nothing. Other runs can make up for it."""
+
+    def is_same_violation(self, other: RunCheck) -> bool:
+        """Whether both runs have an anomaly in common."""
+        return not self.signature.isdisjoint(other.signature)
+
+
+def resolve_levels(workload_factory: WorkloadFactory, consistency: Sequence[str] = ()) -> tuple[str, ...]:
+    """Return the canonical levels to check. Raises DscheckError for an unknown one.
+
+    The requested levels replace the workload's, unless they only concern availability.
+    """
+    levels = _parse_levels([consistency] if isinstance(consistency, str) else consistency)
+    if all(level.startswith(availability.LEVEL) for level in levels):
+        levels = [*_parse_levels([workload_factory.workload_class.verify_level]), *levels]
+    if "eventual" in levels and not workload_factory.needs_settling:
+        raise DscheckError(
+            f"{workload_factory.name} does not wait for replicas before a final read, which the level "
+            "eventual needs: choose another level, or a workload with `finish` and `needs_settling = True`"
+        )
+    return tuple(dict.fromkeys(levels))
+
+
+def _parse_levels(texts: Sequence[str]) -> list[str]:
+    names = (name.strip() for text in texts if text for name in _LEVEL_SEPARATOR.split(text))
+    return [resolve(ELLE_NAMES.get(name.lower(), name))[0] for name in names]
+
+
+def check_run(
+    run: Run, workload_factory: WorkloadFactory, consistency: Sequence[str] = (), seconds: float | None = None
+) -> RunCheck:
+    """Check a run within a time limit. Raises DscheckError if a level does not apply to the workload."""
+    verification = None
+    if run.outcomes:
+        verification = verify(
+            _read_history(run.history),
+            model=getattr(workload_factory.workload_class, "specification", None),
+            consistency=resolve_levels(workload_factory, consistency),
+            time=seconds,
+            raise_on_interrupt=True,
+        )
+    if run.failure:
+        phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
+        return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
+    if verification is None:
+        return _build_undecided(run, None, f"{_NOTHING_TESTED}: no call was recorded")
+    if verification.verdict is Verdict.VIOLATED:
+        return _build_violated(verification)
+    if reason := _find_vacuity(verification):
+        doubt = Doubt(f"{_NOTHING_TESTED}: {reason}", "simulate for longer, or at a higher rate")
+        verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
+    if verification.verdict is Verdict.HOLDS:
+        return RunCheck(Verdict.HOLDS, _format_phrase(verification), verification)
+    return _build_undecided(run, verification, _explain_undecided(verification))
+
+
+def _read_history(content: bytes) -> History:
+    with TemporaryDirectory(prefix="dscheck-") as folder:  # the engine parses only files
+        path = Path(folder, "history.jsonl")
+        path.write_bytes(content)
+        return native.read(path)
+
+
+def _format_phrase(verification: Verification) -> str:
+    return verification.sentence().removeprefix(f"{verification.history.name} ")
+
+
+def _build_violated(verification: Verification) -> RunCheck:
+    violated = list(verification.filter_by_verdict(Verdict.VIOLATED))
+    names = {anomaly.name for result in violated for anomaly in result.anomalies}
+    phrase = _format_phrase(verification)
+    if verification.datatype == "unique-ids" and phrase == "is not linearizable":
+        phrase = "has a duplicate id"
+    return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}))
+
+
+def _find_vacuity(verification: Verification) -> str:
+    """Return why no call could have shown a violation. `verify` looks for that only if some call failed."""
+    history, datatype = verification.history, verification.datatype
+    if datatype == "unique-ids" and (history.outcome == OK).sum() < 2:
+        return "fewer than two ids were generated"
+    if datatype in _READ_WRITE_TYPES and not history.outcome.any():
+        activity = measure_activity(history, Decisions(datatype=datatype), lambda _: ())
+        return "" if activity.is_tested else "no read followed a write"
+    return ""
+
+
+def _explain_undecided(verification: Verification) -> str:
+    if reason := verification.abort_reason or verification.account.obstacle:
+        return reason
+    result = next(result for result in verification.level_results if result.verdict is not Verdict.HOLDS)
+    return f"the check of {result.level} was inconclusive ({result.covered})"
+
+
+def _build_undecided(run: Run, verification: Verification | None, reason: str) -> RunCheck:
+    if run.account.doubts:  # it reached a limit or did not recover
+        reason = run.account.doubts[0].reason
+    is_vacuous = reason.startswith(_NOTHING_TESTED)
+    return RunCheck(Verdict.UNDECIDED, "is undecided", verification, reason=reason, is_vacuous=is_vacuous)

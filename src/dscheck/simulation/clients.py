@@ -1,0 +1,222 @@
+"""The clients of a simulated run. They perform a workload's steps, and record the history.
+
+A step runs as a coroutine that is suspended while it waits for a reply. As in Maelstrom, a client uses one
+node and has at most one pending request. After an indeterminate call, a new client takes its place.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import count
+from random import Random
+from typing import Any, Final, NoReturn
+
+from dscheck.histories.capture import recorder as capture
+from dscheck.recording.accounting import count_outcomes
+from dscheck.recording.systems.system import NoEffect
+from dscheck.recording.workloads.workload import Client, Progress, summarize_error
+from dscheck.simulation.coroutines import Coroutine
+from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.rpc import Body, NodeSession, RpcError, quote
+from dscheck.simulation.workloads import WorkloadFactory, locate_errors
+
+_DEFAULT_TIMEOUT: Final = 5 * 10**9
+_VALUES_PER_STEP: Final = 10
+_FIRST_FINAL_STEP: Final = 10**7
+"""Final reads are numbered from here, above the steps of any plan."""
+
+
+@dataclass(slots=True)
+class _ClientState:
+    """What a client keeps between steps."""
+
+    name: str
+    node: str
+    processes: capture.Client
+    memory: dict[Any, Any] = field(default_factory=dict)
+    last_msg_id: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class _Step:
+    """One `act` or `finish` in progress."""
+
+    client: _ClientState
+    coroutine: Coroutine
+    number: int
+    is_final: bool
+
+
+class Clients:
+    """All clients of one run, named c1, c2, and so on. Call `close` before taking the history.
+
+    Starting a step and delivering a reply run the workload's code. They raise MalformedReplyError for a
+    failure of a node, and DscheckError for an exception in a user's workload.
+
+    Args:
+        workload_factory: creates the run's workload.
+        node_names: the nodes.
+        seed: the run's seed.
+        now: returns the simulated time.
+        send: sends a body from a client to a node.
+        schedule: calls a function at a simulated time.
+        timeout: how long a client waits for a reply.
+    """
+
+    def __init__(
+        self,
+        workload_factory: WorkloadFactory,
+        node_names: Sequence[str],
+        seed: int,
+        now: Callable[[], int],
+        send: Callable[[str, str, Body], object],
+        schedule: Callable[[int, Callable[[], None]], object],
+        timeout: int = _DEFAULT_TIMEOUT,
+    ) -> None:
+        self._seed, self._timeout = seed, timeout
+        self._now, self._send, self._schedule = now, send, schedule
+        self._marks_final_reads = workload_factory.needs_settling
+        with locate_errors():
+            self._workload = workload_factory()
+            self._workload.prepare(NodeSession(node_names[0], _refuse_request))
+        self.recorder = SimulatedRecorder(self._workload.header, now)
+        self.progress = Progress()
+        self.read_nodes: list[str] = []
+        """The nodes whose final read completed."""
+        self.unread_nodes: dict[str, str] = {}
+        """The last error of each node whose final read has only failed."""
+        self.descriptions: dict[int, str] = {}
+        """The requests of each step, by its number."""
+        self._client_numbers, self._final_numbers = count(1), count(_FIRST_FINAL_STEP)
+        self._last_number = 0
+        self._idle_clients: dict[str, list[_ClientState]] = {node: [] for node in node_names}
+        self._final_memories: dict[str, dict[Any, Any]] = {node: {} for node in node_names}
+        self._coroutines: list[Coroutine] = []
+        self._idle_coroutines: list[Coroutine] = []
+        self._waiting: dict[tuple[str, int], _Step] = {}
+        """The suspended steps, by client and `msg_id`."""
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no request is pending."""
+        return not self._waiting
+
+    @property
+    def outcomes(self) -> dict[str, dict[str, int]]:
+        """The number of ok, failed and unknown calls of each function."""
+        return count_outcomes(self.recorder.lines)
+
+    def start_step(self, node: str, number: int) -> None:
+        """Start one `act`. Its random choices, keys and unique values depend only on the seed and number."""
+        idle = self._idle_clients[node]
+        client = idle.pop(0) if idle else self._create_client(node, {})
+        self._last_number = number
+        self._start(_Step(client, self._acquire_coroutine(), number, is_final=False))
+
+    def start_final_read(self, node: str) -> None:
+        """Start one attempt at `finish`, with a new client that has the memory of the previous attempt."""
+        client = self._create_client(node, self._final_memories[node])
+        self._start(_Step(client, self._acquire_coroutine(), next(self._final_numbers), is_final=True))
+
+    def deliver(self, message: Mapping[str, Any]) -> None:
+        """Handle a message to a client. Any node may reply; late and repeated replies are ignored."""
+        msg_id = message["body"].get("in_reply_to")
+        if type(msg_id) is int:
+            self._resume(message["dest"], msg_id, message["body"])
+
+    def close(self) -> None:
+        """End the threads. Pending calls are recorded as indeterminate."""
+        self._waiting.clear()
+        while self._coroutines:
+            self._coroutines.pop().close()
+
+    def _create_client(self, node: str, memory: dict[Any, Any]) -> _ClientState:
+        name = f"c{next(self._client_numbers)}"
+        return _ClientState(name, node, capture.Client(name), memory)
+
+    def _acquire_coroutine(self) -> Coroutine:
+        if self._idle_coroutines:
+            return self._idle_coroutines.pop()
+        self._coroutines.append(Coroutine())
+        return self._coroutines[-1]
+
+    def _start(self, step: _Step) -> None:
+        self._switch_to(step)
+        self._handle_request(step, step.coroutine.start(partial(self._perform, step)))
+
+    def _resume(self, client: str, msg_id: int, reply: Body | None) -> None:
+        if step := self._waiting.pop((client, msg_id), None):
+            self._switch_to(step)
+            self._handle_request(step, step.coroutine.resume(reply))
+
+    def _switch_to(self, step: _Step) -> None:
+        self.recorder.current_client = step.client.processes
+        self.progress.done = self._last_number if step.is_final else step.number  # `Workload.key` reads it
+
+    def _handle_request(self, step: _Step, request: Body | None) -> None:
+        """Send the request at which a step was suspended. None means that the step has ended."""
+        if request is None:
+            self._idle_coroutines.append(step.coroutine)
+            return
+        if not step.is_final:
+            earlier = self.descriptions.get(step.number)
+            self.descriptions[step.number] = (f"{earlier}, then " if earlier else "") + _describe(request)
+        client = step.client
+        client.last_msg_id += 1
+        self._waiting[client.name, client.last_msg_id] = step
+        time_out = partial(self._resume, client.name, client.last_msg_id, None)
+        self._schedule(self._now() + self._timeout, time_out)
+        self._send(client.name, client.node, {**request, "msg_id": client.last_msg_id})
+
+    def _perform(self, step: _Step) -> None:
+        """Run a step, in its coroutine."""
+        node = step.client.node
+        client = Client(
+            NodeSession(node, step.coroutine.suspend),
+            self.recorder,
+            Random(f"{self._seed} step {step.number}"),
+            self.progress,
+            _generate_unique_values(step.number),
+            step.client.memory,
+            is_final=step.is_final and self._marks_final_reads,
+        )
+        error = ""
+        with locate_errors():
+            try:
+                if step.is_final:
+                    self._workload.finish(client)
+                else:
+                    self._workload.act(client)
+            except (NoEffect, RpcError) as failure:
+                error = self.progress.last_error = summarize_error(failure)
+        if step.is_final:
+            self._record_final_read(node, error)
+        elif step.client.processes.idle:  # an indeterminate call does not release its process
+            self._idle_clients[node].append(step.client)
+
+    def _record_final_read(self, node: str, error: str) -> None:
+        if node in self.read_nodes:
+            return
+        if error:
+            self.unread_nodes[node] = error
+        else:
+            self.unread_nodes.pop(node, None)
+            self.read_nodes.append(node)
+
+
+def _generate_unique_values(step: int) -> Iterator[int]:
+    """Yield numbers that no other step yields: for step 7, 70 to 79, and then large ones."""
+    for block in count(step, 10 * _FIRST_FINAL_STEP):
+        yield from range(block * _VALUES_PER_STEP, (block + 1) * _VALUES_PER_STEP)
+
+
+def _describe(request: Body) -> str:
+    """Return a text such as `write key=0 value=3`."""
+    fields = (f"{name}={quote(value)}" for name, value in request.items() if name != "type")
+    return " ".join([request["type"], *fields])
+
+
+def _refuse_request(request: Body) -> NoReturn:
+    raise RuntimeError(f"`prepare` runs before the nodes start: send {request['type']} in `act`")

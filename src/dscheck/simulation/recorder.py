@@ -1,0 +1,36 @@
+"""A recorder that keeps its history in memory, with simulated times."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from dscheck.histories.capture.log_file import RawEvent, format_event, snapshot_json
+from dscheck.histories.capture.recorder import Client, Recorder
+from dscheck.recording.systems.system import NoEffect
+
+
+class SimulatedRecorder(Recorder):
+    """Records calls, transactions and faults. It has no file and no writer thread."""
+
+    def __init__(self, header: Mapping[str, Any], now: Callable[[], int]) -> None:
+        self.no_effect = NoEffect
+        self.append = self.begin
+        self.current_client = Client("")
+        """The client to which new calls belong."""
+        self._header, self._now = header, now
+        self.lines: list[bytes] = []
+        """One for each event."""
+
+    def begin(self, event: RawEvent) -> None:
+        kind, _real_time, process, name, value, key = event
+        self.lines.append(format_event((kind, self._now(), process, name, value, key)).encode())
+
+    def client(self) -> Client:
+        return self.current_client
+
+    def to_bytes(self, hints: Mapping[str, Any] | None = None) -> bytes:
+        """Return the content of a `history.jsonl`, with further hints in its header."""
+        hints = {**self._header.get("hints", {}), **(hints or {})}
+        header = snapshot_json({"dscheck": 1, "order": "line", **self._header, "hints": hints})
+        return b"".join([f"{header}\n".encode(), *self.lines])

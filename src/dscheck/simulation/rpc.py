@@ -1,0 +1,121 @@
+"""Requests and replies in Maelstrom's protocol: error codes, and the session of a client with one node."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from dscheck.recording.systems.system import NoEffect, Session
+
+Body = dict[str, Any]
+"""The `body` of a message."""
+
+TIMEOUT: Final = 0
+KEY_DOES_NOT_EXIST: Final = 20
+PRECONDITION_FAILED: Final = 22
+_DEFINITE_ERRORS: Final = {
+    1: "node-not-found",
+    10: "not-supported",
+    11: "temporarily-unavailable",
+    12: "malformed-request",
+    14: "abort",
+    KEY_DOES_NOT_EXIST: "key-does-not-exist",
+    21: "key-already-exists",
+    PRECONDITION_FAILED: "precondition-failed",
+    30: "txn-conflict",
+}
+_ERROR_NAMES: Final = {TIMEOUT: "timeout", 13: "crash", **_DEFINITE_ERRORS}
+_MAX_QUOTED_CHARS: Final = 200
+
+
+class RpcError(Exception):
+    """An error reply or a timeout. Unless it is a `DefiniteError`, the request may still take effect."""
+
+    def __init__(self, message: str, code: int | None) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class DefiniteError(RpcError, NoEffect):
+    """An error reply whose code promises that the request had no effect."""
+
+
+class MalformedReplyError(Exception):
+    """A reply that no correct node can send. It is a failure of that node."""
+
+    def __init__(self, node: str, sentence: str) -> None:
+        super().__init__(sentence)
+        self.node = node
+
+
+def canonicalize(value: Any) -> str:
+    """Return a text that only equal JSON values share. Unlike in Python, `1`, `1.0` and `true` differ."""
+    return json.dumps(value, sort_keys=True)
+
+
+def quote(value: Any) -> str:
+    """Return the start of a value's JSON, for a message."""
+    text = json.dumps(value)
+    return text if len(text) <= _MAX_QUOTED_CHARS else f"{text[:_MAX_QUOTED_CHARS]}..."
+
+
+class NodeSession(Session):
+    """A client's session with one node. `exchange` sends a request, and returns the reply or None."""
+
+    errors = (RpcError,)
+    is_open = True
+
+    def __init__(self, node: str, exchange: Callable[[Body], Body | None]) -> None:
+        self.node = node
+        self._exchange = exchange
+        self._request: Body = {}
+        self._reply: Body = {}
+
+    def request(self, body: Mapping[str, Any], *fields: str) -> Body:
+        """Send a request, wait in simulated time, and return the body of the reply.
+
+        Args:
+            body: the request, without `msg_id`.
+            *fields: the fields that the reply must have. Its type must be the request's, followed by `_ok`.
+
+        Raises:
+            RpcError: the node replied with an error, or not in time.
+            MalformedReplyError: the reply has another type, or lacks a field.
+        """
+        if not isinstance(body, Mapping) or not isinstance(body.get("type"), str):
+            raise TypeError(f'a request is a dict such as {{"type": "read"}}, not {body!r:.80}')
+        self._request = json.loads(json.dumps(dict(body), allow_nan=False))  # fails at the caller's line
+        reply = self._exchange(self._request)
+        if reply is None:
+            raise RpcError(f"{self.node} did not reply to {body['type']} in time", TIMEOUT)
+        self._reply = reply
+        if reply.get("type") == "error":
+            raise self._build_error(reply)
+        expected = f"{body['type']}_ok"
+        self.require(reply.get("type") == expected, f'the type must be "{expected}" or "error"')
+        for field in fields:
+            self.require(field in reply, f'the field "{field}" is missing')
+        return reply
+
+    def require(self, condition: bool, problem: str) -> None:
+        """Report the last reply as a failure of the node, unless the condition holds."""
+        if not condition:
+            exchange = f"{self.node} replied to {quote(self._request)} with {quote(self._reply)}"
+            raise MalformedReplyError(self.node, f"{exchange}, but {problem}")
+
+    def _build_error(self, reply: Body) -> RpcError:
+        # Maelstrom accepts an error without a valid code. Its Go library leaves out the code 0.
+        code: Any = reply["code"] if type(reply.get("code")) is int else None
+        message = f"{self.node} replied with " + ("an error" if code is None else f"error {code}")
+        if code in _ERROR_NAMES:
+            message += f" ({_ERROR_NAMES[code]})"
+        if reply.get("text"):
+            message += f": {quote(reply['text'])}"
+        return DefiniteError(message, code) if code in _DEFINITE_ERRORS else RpcError(message, code)
+
+    def run(self, statement: str, *values: Any) -> Any:
+        raise NotImplementedError
+
+    def close(self) -> None:
+        """Do nothing: there is no connection."""

@@ -1,0 +1,113 @@
+"""Maelstrom's workloads, and the lookup of a workload by name, file or class."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.clients import format_error
+from dscheck.recording.lookup import load_class, parse_file_path
+from dscheck.recording.workloads import load_workload_class
+from dscheck.recording.workloads.workload import Workload
+from dscheck.simulation.rpc import MalformedReplyError
+
+WORKLOADS: Final = {
+    "echo": "objects.Echo",
+    "unique-ids": "objects.UniqueIds",
+    "broadcast": "replicated.Broadcast",
+    "g-set": "replicated.GSet",
+    "g-counter": "replicated.GCounter",
+    "pn-counter": "replicated.PnCounter",
+    "lin-kv": "objects.LinKv",
+    "txn-list-append": "transactions.ListAppend",
+    "txn-rw-register": "transactions.RwRegister",
+    "kafka": "kafka.Kafka",
+}
+"""Maps each name to `module.Class` in this package."""
+_ACTIVE_KEYS: Final = 3
+
+
+@dataclass(frozen=True)
+class WorkloadFactory:
+    """Creates a workload for each run. It can be sent to another process."""
+
+    origin: str | type[Workload]
+    """A built-in name, `file.py:Class` with an absolute path, or a class."""
+
+    def __call__(self) -> Workload:
+        return self.workload_class(_ACTIVE_KEYS)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return WorkloadFactory, (self.origin,)  # a class from a file cannot be imported by name
+
+    @cached_property
+    def workload_class(self) -> type[Workload]:
+        if not isinstance(self.origin, str):
+            return self.origin
+        if ".py" in self.origin:
+            return load_workload_class(self.origin)
+        built_in: type[Workload] = load_class(self.origin, WORKLOADS, __name__, "workload.NodeWorkload")
+        return built_in
+
+    @property
+    def name(self) -> str:
+        """The name of a built-in workload, or else of the class."""
+        return str(self.origin) if self.origin in WORKLOADS else self.workload_class.__name__
+
+    @property
+    def source(self) -> str:
+        """The text with which `find_workload` finds it again, if its class is at the top level of a file."""
+        if isinstance(self.origin, str):
+            return self.origin
+        file = getattr(inspect.getmodule(self.origin), "__file__", None)
+        return f"{file}:{self.name}" if file else self.name
+
+    @property
+    def has_final_read(self) -> bool:
+        return self.workload_class.finish is not Workload.finish
+
+    @property
+    def needs_topology(self) -> bool:
+        """Whether each node gets a `topology` message after `init`."""
+        return getattr(self.workload_class, "needs_topology", False)
+
+    @property
+    def needs_settling(self) -> bool:
+        """Whether replicas get time to converge before the final reads."""
+        return self.has_final_read and getattr(self.workload_class, "needs_settling", True)
+
+
+def find_workload(workload: str | type[Workload]) -> WorkloadFactory:
+    """Return the factory for a name, `file.py:Class` or a class. Raises DscheckError if there is none."""
+    if isinstance(workload, str):
+        if ".py" in workload:
+            workload = f"{parse_file_path(workload).absolute()}{workload.rpartition('.py')[2]}"
+    elif not (isinstance(workload, type) and issubclass(workload, Workload)):
+        raise DscheckError(
+            f"{workload!r:.80} is not a workload: pass a name, `file.py:Class` or a subclass of Workload"
+        )
+    factory = WorkloadFactory(workload)
+    act = factory.workload_class.act
+    if act.__module__.startswith("dscheck.recording."):
+        raise DscheckError(f"{factory.name} must define an `act` that calls `client.session.request`")
+    if inspect.iscoroutinefunction(act) or inspect.isgeneratorfunction(act):
+        raise DscheckError(f"{factory.name}.act must be a plain function, without `async` or `yield`")
+    with locate_errors():
+        factory()
+    return factory
+
+
+@contextmanager
+def locate_errors() -> Iterator[None]:
+    """Turn an exception in a workload's code into a DscheckError with its line."""
+    try:
+        yield
+    except (MalformedReplyError, DscheckError):
+        raise
+    except (Exception, SystemExit) as error:
+        raise DscheckError(f"the workload failed: {format_error(error)}") from error

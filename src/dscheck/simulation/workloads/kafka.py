@@ -1,0 +1,104 @@
+"""The `kafka` workload: logs with offsets, and consumers that commit their positions."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from typing import Any, ClassVar, Final
+
+from dscheck.recording.systems.system import Session
+from dscheck.recording.workloads.workload import Client
+from dscheck.simulation.workloads.workload import NodeWorkload, get_session, is_integer, is_integer_list
+
+_MAX_EMPTY_POLLS: Final = 20
+
+
+class Kafka(NodeWorkload):
+    """Sends, polls that are followed by a commit, and restarts of a consumer at the committed offsets.
+
+    A client's memory maps each key to the next offset that it polls.
+    """
+
+    header: ClassVar = {"datatype": "log", "hints": {"whole_final_polls": True}}
+    verify_level = "at-least-once,at-most-once,session-ordered"
+    needs_settling = True
+
+    def prepare(self, session: Session) -> None:
+        super().prepare(session)
+        self._acknowledged = defaultdict[str, list[int]](list)
+        """The offsets of each key's successful sends."""
+        self._committed: dict[str, int] = {}
+        """The greatest offset of each key that a client has tried to commit."""
+
+    def act(self, client: Client) -> None:
+        keys = list(dict.fromkeys(str(self.key(client, uses=32)) for _ in range(self.keys)))
+        match client.random.choices(["send", "poll", "assign"], [5, 4, 1]):
+            case ["send"]:
+                self._send(client, keys[0])
+            case ["assign"]:
+                self._assign(client, keys)
+            case _:
+                if offsets := _poll(client, keys, client.memory):
+                    self._commit(client, offsets)
+
+    def finish(self, client: Client) -> None:
+        """Poll every log from its start to its end. Polls may be stale, so repeat one that ends early."""
+        ends = {key: max(offsets) for key, offsets in self._acknowledged.items()}
+        positions = dict.fromkeys(ends, 0)
+        for _ in range(_MAX_EMPTY_POLLS if ends else 0):
+            while _poll(client, list(ends), positions):
+                pass
+            if all(positions[key] > end for key, end in ends.items()):
+                return
+
+    def _send(self, client: Client, key: str) -> None:
+        session, value = get_session(client), client.next()
+        with client.call("send", value, key=key) as call:
+            offset = session.request({"type": "send", "key": key, "msg": value}, "offset")["offset"]
+            session.require(is_integer(offset), '"offset" must be an integer')
+            call.result = offset
+        self._acknowledged[key].append(offset)
+
+    def _commit(self, client: Client, offsets: dict[str, int]) -> None:
+        for key, offset in offsets.items():
+            self._committed[key] = max(offset, self._committed.get(key, offset))
+        with client.call("commit", offsets):
+            get_session(client).request({"type": "commit_offsets", "offsets": offsets})
+
+    def _assign(self, client: Client, keys: list[str]) -> None:
+        """Continue at the committed offsets. They may be stale, but must not skip an uncommitted record."""
+        session = get_session(client)
+        with client.call("assign", keys):
+            listed = session.request({"type": "list_committed_offsets", "keys": keys}, "offsets")["offsets"]
+            session.require(_is_map_of(is_integer, listed), '"offsets" must map keys to integers')
+            for key in keys:
+                start, committed = max(0, (listed or {}).get(key, 0)), self._committed.get(key, -1)
+                skipped = min(
+                    (offset for offset in self._acknowledged.get(key, ()) if committed < offset < start),
+                    default=None,
+                )
+                session.require(skipped is None, f'no client has committed offset {skipped} of key "{key}"')
+                client.memory[key] = start
+
+
+def _poll(client: Client, keys: list[str], positions: dict[str, int]) -> dict[str, int]:
+    """Poll once, and advance the positions. Return the last offset of each key that had new records."""
+    session, offsets = get_session(client), {key: positions.get(key, 0) for key in keys}
+    with client.call("poll") as call:
+        logs = session.request({"type": "poll", "offsets": offsets}, "msgs")["msgs"]
+        session.require(_is_map_of(_are_records, logs), '"msgs" must map keys to arrays of [offset, message]')
+        call.result = polled = {key: logs[key] for key in keys if logs and logs.get(key)}
+    ends = {key: max(offset for offset, _ in records) for key, records in polled.items()}
+    advanced = {key: end for key, end in ends.items() if end >= offsets[key]}
+    positions.update({key: end + 1 for key, end in advanced.items()})
+    return advanced
+
+
+def _is_map_of(is_entry: Callable[[Any], bool], value: Any) -> bool:
+    return value is None or (isinstance(value, dict) and all(map(is_entry, value.values())))
+
+
+def _are_records(value: Any) -> bool:
+    return value is None or (
+        isinstance(value, list) and all(pair and is_integer_list(pair) and len(pair) == 2 for pair in value)
+    )

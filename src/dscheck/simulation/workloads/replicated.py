@@ -1,0 +1,80 @@
+"""The workloads whose replicas only have to converge: `g-set`, `broadcast`, `g-counter` and `pn-counter`."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from dscheck.recording.systems.system import Session
+from dscheck.recording.workloads.workload import Client
+from dscheck.simulation.workloads.workload import NodeWorkload, get_session, is_integer, is_integer_list
+
+
+class GSet(NodeWorkload):
+    """Adds unique integers to a grow-only set, and reads it."""
+
+    header: ClassVar = {"datatype": "set"}
+    verify_level = "convergent"
+    needs_settling = True
+    _add_type, _add_field, _read_field = "add", "element", "value"
+
+    def prepare(self, session: Session) -> None:
+        super().prepare(session)
+        self._sent: set[int] = set()
+
+    def act(self, client: Client) -> None:
+        element = client.next()
+        if element and client.random.random() < 0.5:  # always add 0, which some programs take for "nothing"
+            self.finish(client)
+            return
+        self._sent.add(element)
+        with client.call("add", element):
+            get_session(client).request({"type": self._add_type, self._add_field: element})
+
+    def finish(self, client: Client) -> None:
+        """Read the set. The reply may list an element more than once."""
+        session, field = get_session(client), self._read_field
+        with client.call("read") as call:
+            listed = session.request({"type": "read"}, field)[field]
+            session.require(is_integer_list(listed), f'"{field}" must be an array of integers')
+            elements = set(listed or ())
+            invented = min(elements - self._sent, default=None)
+            session.require(invented is None, f"no client has sent {invented}")
+            call.result = sorted(elements)
+
+
+class Broadcast(GSet):
+    """A grow-only set of messages, whose nodes get a topology."""
+
+    needs_topology = True
+    _add_type, _add_field, _read_field = "broadcast", "message", "messages"
+
+
+class GCounter(NodeWorkload):
+    """Adds to a counter that only grows, and reads it."""
+
+    header: ClassVar = {"datatype": "counter"}
+    verify_level = "convergent"
+    needs_settling = True
+    _deltas = range(5)
+
+    def act(self, client: Client) -> None:
+        if client.random.random() < 0.5:
+            self.finish(client)
+            return
+        delta = client.random.choice(self._deltas)
+        with client.call("inc", delta):
+            get_session(client).request({"type": "add", "delta": delta})
+
+    def finish(self, client: Client) -> None:
+        """Read the counter."""
+        session = get_session(client)
+        with client.call("read") as call:
+            value = session.request({"type": "read"}, "value")["value"]
+            session.require(is_integer(value), '"value" must be an integer')
+            call.result = value
+
+
+class PnCounter(GCounter):
+    """A counter that also gets negative deltas."""
+
+    _deltas = range(-5, 5)

@@ -1,0 +1,45 @@
+"""What the built-in workloads share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, ClassVar, cast
+
+from dscheck.recording.systems.system import Session
+from dscheck.recording.workloads.workload import Client, Workload
+from dscheck.simulation.rpc import NodeSession
+
+
+class NodeWorkload(Workload):
+    """A workload whose clients send requests to nodes. An instance serves one run."""
+
+    needs_settling: ClassVar[bool] = False
+
+    def prepare(self, session: Session) -> None:
+        self._used_keys: set[int] = set()
+
+    def key(self, client: Client, uses: int) -> int:
+        key = client.progress.done // uses + client.random.randrange(self.keys)
+        self._used_keys.add(key)
+        return key
+
+    def _resume_used_keys(self, client: Client, batch: int = 1) -> Iterator[list[int]]:
+        """Yield the keys that steps have used, in batches. After an error, go on with the one that failed."""
+        keys = sorted(self._used_keys)
+        for first in range(client.memory.get("next key", 0), len(keys), batch):
+            yield keys[first : first + batch]
+            client.memory["next key"] = first + batch
+
+
+def get_session(client: Client) -> NodeSession:
+    return cast("NodeSession", client.session)
+
+
+def is_integer(value: Any) -> bool:
+    """Whether a JSON value is an integer, which `true` and `1.0` are not."""
+    return type(value) is int
+
+
+def is_integer_list(value: Any) -> bool:
+    """Whether a JSON value is an array of integers, or null, which is how Go writes an empty one."""
+    return value is None or (isinstance(value, list) and all(map(is_integer, value)))
