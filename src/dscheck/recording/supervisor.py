@@ -7,7 +7,7 @@ Elsewhere it kills the server's process group.
 Protocol, in lines of JSON: it reads what to start from standard input. It writes `{"pid": ...}` or
 `{"error": ...}` to standard output, and `{"status": ...}` when that process exits. The server writes to the
 supervisor's standard error. SIGTERM makes it kill the tree and exit. It exits with the server's status, as a
-shell reports it.
+shell reports it. If dscheck is gone, it also deletes the request's `folder`, if there is one.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from __future__ import annotations
 import ctypes
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -101,11 +102,9 @@ def _supervise(request: dict[str, Any]) -> int:
     try:
         server = subprocess.Popen(
             request["command"],
-            stdin=subprocess.DEVNULL,
-            stdout=sys.stderr,
             process_group=0,
             preexec_fn=lambda: _prctl(_PR_SET_PDEATHSIG, signal.SIGKILL),
-            **request["options"],
+            **{"stdin": subprocess.DEVNULL, "stdout": sys.stderr, **request["options"]},
         )
     except OSError as error:
         _report(error=[error.errno, error.strerror, error.filename])
@@ -118,6 +117,8 @@ def _supervise(request: dict[str, Any]) -> int:
                 break
     finally:
         _kill_tree(server)
+        if "folder" in request and os.getppid() != request["parent"]:
+            shutil.rmtree(request["folder"], ignore_errors=True)
     status = server.returncode or 0
     return 128 - status if status < 0 else status
 

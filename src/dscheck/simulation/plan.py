@@ -317,7 +317,7 @@ def _draw_targets(fault: str, first: str, names: Sequence[str], rng: Random) -> 
 
 def _draw_amount(fault: str, rng: Random) -> int:
     if get_fault_kind(fault) == "clock":
-        return rng.choice((-1, 1)) * round(_draw_log_uniform(10, 100_000, rng)) * MILLISECOND
+        return rng.choice((-1, 1)) * round(_draw_log_uniform(10, 30_000, rng)) * MILLISECOND
     return rng.choice((10, 30, 60, 90)) if fault in ("drop", "delay", "duplicate") else 0
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
-from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.machine import Caveats, Chunk
 from dscheck.simulation.plan import Plan, Settings, get_fault_kind
 
 Fate = Literal["delivered", "delayed", "duplicated", "dropped", "partitioned", "down", "pending"]
@@ -27,7 +27,7 @@ class Message:
     fate: Fate = "pending"
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Fault:
     """One occurrence of a fault."""
 
@@ -79,19 +79,25 @@ class Run:
     faults: Sequence[Fault]
     step_descriptions: Sequence[str]
     """One for each step of the plan, without its time."""
-    logs: Mapping[str, bytes]
+    log_chunks: Mapping[str, Sequence[Chunk]]
     """The end of each node's standard error."""
     failure: Failure | None
     limit: Limit | None
     outcomes: Mapping[str, Mapping[str, int]]
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
     account: Account
+    recovery_doubts: Sequence[Doubt] = ()
+    """The doubts of the account that say that the nodes did not recover, or were not read at the end."""
     caveats: Caveats
     latency: int
     start_time: int
-    """When all nodes were initialised. The times of the plan count from here."""
+    """When all nodes were initialised, or else 0. The times of the plan count from here."""
     recovery_time: int
     """When the recovery phase began, or else the end of the run."""
     simulated_time: int
     digest: str
     """Of the messages and the history: equal if a run repeats exactly."""
+
+    @property
+    def logs(self) -> dict[str, bytes]:
+        return {node: b"".join(chunk.data for chunk in chunks) for node, chunks in self.log_chunks.items()}

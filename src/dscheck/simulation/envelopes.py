@@ -1,0 +1,63 @@
+"""Reads and writes the lines of Maelstrom's protocol."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Container
+from typing import Any, Final, NamedTuple, NoReturn
+
+SETUP_CLIENT: Final = "c0"
+"""It sends `init` and `topology`."""
+_CLIENT: Final = re.compile(r"c[0-9]{1,9}")
+
+
+def _reject_constant(name: str) -> NoReturn:
+    raise ValueError(name)
+
+
+_decode: Final = json.JSONDecoder(parse_constant=_reject_constant).decode
+_encode: Final = json.JSONEncoder(
+    ensure_ascii=False, check_circular=False, allow_nan=False, separators=(",", ":")
+).encode
+
+
+class Envelope(NamedTuple):
+    src: str
+    dest: str
+    body: dict[str, Any]
+    line: bytes
+    """Always written by dscheck, as by Maelstrom, so a receiver never sees the sender's formatting."""
+
+
+def is_client(name: str) -> bool:
+    """Return whether a valid address is a client's."""
+    return name[0] == "c"
+
+
+def build_envelope(src: str, dest: str, body: dict[str, Any]) -> Envelope:
+    text = _encode({"src": src, "dest": dest, "body": body})
+    return Envelope(src, dest, body, text.encode(errors="backslashreplace"))  # JSON allows lone surrogates
+
+
+def parse_envelope(line: bytes, servers: Container[str]) -> Envelope:
+    """Read a node's line. Raises ValueError with a phrase that continues "a line that".
+
+    `src` need not be the writer: a node forwards a request by changing only its `dest`.
+    """
+    try:
+        data = _decode(line.decode(errors="replace"))
+    except (ValueError, RecursionError):
+        data = None
+    if not isinstance(data, dict):
+        raise ValueError("is not one JSON object (write one message per line, and logs to standard error)")
+    for field in ("src", "dest"):
+        address = data.get(field)
+        if not (isinstance(address, str) and (address in servers or _CLIENT.fullmatch(address))):
+            raise ValueError(f'names no node, client or service as its "{field}"')
+    if not isinstance(data.get("body"), dict):
+        raise ValueError('has no object as its "body"')
+    try:
+        return build_envelope(data["src"], data["dest"], data["body"])
+    except (ValueError, RecursionError):
+        raise ValueError("has a number that is too large, or is nested too deeply") from None

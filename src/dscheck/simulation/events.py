@@ -1,0 +1,91 @@
+"""The clock, event queue and random numbers of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from hashlib import blake2b
+from heapq import heappop, heappush
+from itertools import count
+from math import inf
+from struct import Struct
+from time import monotonic, sleep
+from typing import Any, Final
+
+from dscheck.common.account import Doubt
+from dscheck.simulation.plan import MILLISECOND, SECOND
+from dscheck.simulation.trace import Failure, Limit, RunEnded
+
+_MAX_LAG_SECONDS: Final = 0.05
+_WINDOW: Final = 50 * MILLISECOND
+_TWO_INTEGERS: Final = Struct("<QQ")
+
+
+class EventQueue:
+    """Runs actions in the order of their times, and for equal times in the order of scheduling."""
+
+    def __init__(self, *, is_virtual: bool, deadline: float | None) -> None:
+        self.now = 0
+        self.is_virtual = is_virtual
+        self._deadline = inf if deadline is None else deadline
+        self._origin = monotonic()
+        self._failure: Failure | None = None
+        self._order = count()
+        self._events: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
+
+    def schedule(self, time: int, action: Callable[..., object], *arguments: Any) -> None:
+        heappush(self._events, (max(time, self.now), next(self._order), action, arguments))
+
+    def fail_at(self, time: int, failure: Failure) -> None:
+        """End the run after the events up to `time`, so that its trace shows them."""
+        if self._failure is None:
+            self._failure = failure
+            self.schedule(time, self.raise_pending_failure)
+
+    def raise_pending_failure(self) -> None:
+        if self._failure:
+            raise RunEnded(self._failure)
+
+    def advance(self, duration: int, until: Callable[[], bool] | None = None) -> bool:
+        """Run events for `duration`, and return True as soon as the condition holds. Raises RunEnded."""
+        events, end = self._events, self.now + duration
+        while until is None or not until():
+            if not events or events[0][0] > end:
+                self._move_to(end)
+                return False
+            time, _, action, arguments = heappop(events)
+            self._move_to(time)
+            action(*arguments)
+        return True
+
+    def _move_to(self, time: int) -> None:
+        if not self.is_virtual:
+            wait = min(self._origin + time / SECOND, self._deadline) - monotonic()
+            if wait > 0:
+                sleep(wait)
+            elif wait < -_MAX_LAG_SECONDS:
+                self._origin -= wait  # catching up would shorten the nodes' timeouts
+        if monotonic() >= self._deadline:
+            reason = f"the limit on real time ended the run after {self.now / SECOND:.1f} simulated seconds"
+            raise RunEnded(Limit("time", Doubt(reason, "allow more time, or simulate less")))
+        self.now = time
+
+
+class RandomStream:
+    """The random numbers for one purpose, such as one link.
+
+    They depend on the window of time and the position within it. So when shrinking removes a step, the other
+    windows keep their numbers.
+    """
+
+    def __init__(self, seed: int, purpose: str) -> None:
+        self._prefix = f"{seed} {purpose}".encode()
+        self._window = self._position = 0
+
+    def draw(self, now: int) -> tuple[float, float]:
+        """Return two independent numbers in [0, 1)."""
+        window = now // _WINDOW
+        self._position = self._position + 1 if window == self._window else 0
+        self._window = window
+        digest = blake2b(self._prefix + _TWO_INTEGERS.pack(window, self._position), digest_size=16).digest()
+        first, second = _TWO_INTEGERS.unpack(digest)
+        return (first >> 11) / 2**53, (second >> 11) / 2**53

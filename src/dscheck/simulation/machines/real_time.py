@@ -1,0 +1,139 @@
+"""Runs node programs as ordinary processes, on any POSIX system. Such runs do not repeat."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording import supervisor
+from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
+from dscheck.simulation.machines.program import Program
+
+_POLL_INTERVAL: Final = 1_000_000
+_READ_BYTES: Final = 2**20
+
+
+class RealTimeHost(Host):
+    is_virtual = False
+
+    def __init__(self, program: Program) -> None:
+        self._program = program
+
+    def create_machine(self) -> Machine:
+        return _RealTimeMachine(self._program)
+
+    def close(self) -> None:
+        """It holds nothing."""
+
+
+class _RealTimeMachine(Machine):
+    """A turn only polls the pipes. The program runs below a supervisor that ends it if dscheck dies."""
+
+    def __init__(self, program: Program) -> None:
+        super().__init__()
+        self._program = program
+        self._folder = TemporaryDirectory(prefix="dscheck-node-", ignore_cleanup_errors=True)
+        self._cleanup = ExitStack()
+        self._group: int | None = None
+        self._unwritten = bytearray()
+        self._input = self._output = self._log = self._reports = -1
+
+    def start(self, seed: int) -> None:
+        data, temporary = Path(self._folder.name, "data"), Path(self._folder.name, "tmp")
+        data.mkdir(exist_ok=True)
+        temporary.mkdir(exist_ok=True)
+        stdin, self._input = self._open_pipe()
+        self._output, stdout = self._open_pipe()
+        self._log, stderr = self._open_pipe()
+        options = {
+            "cwd": str(data),
+            "env": {"TMPDIR": str(temporary), **self._program.environment},
+            "stdin": stdin,
+            "stdout": stdout,
+        }
+        request = {
+            "command": self._program.command,
+            "options": options,
+            "parent": os.getpid(),
+            "folder": self._folder.name,
+        }
+        process = subprocess.Popen(
+            [sys.executable, "-I", "-S", supervisor.__file__],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=stderr,
+            bufsize=0,
+            # With our ends too, or the program might exit before the supervisor notices that dscheck died.
+            pass_fds=(stdin, stdout, self._input, self._output, self._log),
+            start_new_session=True,
+        )
+        self._cleanup.enter_context(process)
+        self._cleanup.callback(process.terminate)
+        assert process.stdin is not None
+        assert process.stdout is not None
+        process.stdin.write(json.dumps(request).encode() + b"\n")
+        report = json.loads(process.stdout.readline() or '{"error": [0, "its supervisor has ended", null]}')
+        if "error" in report:
+            _, reason, _ = report["error"]
+            raise DscheckError(
+                f"cannot execute {self._program.command[0]}: {reason}; if it is a script, check its #! line"
+            )
+        self._group, self._reports = report["pid"], process.stdout.fileno()
+        for descriptor in (self._input, self._output, self._log, self._reports):
+            os.set_blocking(descriptor, False)
+
+    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+        self._unwritten += data
+        if self._unwritten:
+            with suppress(BlockingIOError):
+                del self._unwritten[: os.write(self._input, self._unwritten)]
+        status = None
+        if report := _read(self._reports):  # before the output, so that the last of that is not missed
+            status, self._group = json.loads(report)["status"], None
+        elif report is not None:
+            raise DscheckError("the supervisor of a node was killed by another process; run again")
+        output, log = _read(self._output), _read(self._log)
+        next_poll = (
+            now // _POLL_INTERVAL + 1
+        ) * _POLL_INTERVAL  # the same for all nodes, to sleep less often
+        return Turn(
+            now, next_poll, [Chunk(now, output)] if output else [], [Chunk(now, log)] if log else [], status
+        )
+
+    def set_paused(self, is_paused: bool) -> None:
+        if self._group is not None:
+            with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter for a zombie
+                os.killpg(self._group, signal.SIGSTOP if is_paused else signal.SIGCONT)
+
+    def kill(self) -> None:
+        self._group = None
+        self._unwritten.clear()
+        self._cleanup.close()
+
+    def lose_power(self) -> int:
+        raise DscheckError("the fault power does not work in real time")
+
+    def close(self) -> None:
+        self.kill()
+        self._folder.cleanup()
+
+    def _open_pipe(self) -> tuple[int, int]:
+        ends = os.pipe()
+        for end in ends:
+            self._cleanup.callback(os.close, end)
+        return ends
+
+
+def _read(descriptor: int) -> bytes | None:
+    try:
+        return os.read(descriptor, _READ_BYTES)
+    except BlockingIOError:
+        return None

@@ -1,0 +1,155 @@
+"""Carries messages between nodes, services and clients.
+
+Faults affect only links between two nodes, and apply when a message is sent: first partitions and drops, then
+delays and duplicates. Clients have almost no latency, because long calls hide anomalies.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from math import log
+from random import Random
+from typing import Final, NamedTuple
+
+from dscheck.simulation.envelopes import Envelope, build_envelope, is_client
+from dscheck.simulation.events import EventQueue, RandomStream
+from dscheck.simulation.limits import explain_message_limit
+from dscheck.simulation.plan import MICROSECOND, MILLISECOND, SECOND, Settings
+from dscheck.simulation.trace import Fate, Fault, Message, RunEnded
+
+_MIN_LATENCY: Final = 10 * MICROSECOND
+_LATENCIES: Final = (500 * MICROSECOND, 2 * MILLISECOND, 5 * MILLISECOND, 20 * MILLISECOND)
+_MAX_DELAY: Final = 2 * SECOND
+
+
+class Packet(NamedTuple):
+    """A message on its way."""
+
+    number: int
+    envelope: Envelope
+    message: Message
+    fate: Fate
+    """What the trace says if it is received."""
+    incarnation: int
+    """How often its sender had been killed."""
+    requester_incarnation: int | None
+    """For a reply, the `incarnation` of the request."""
+
+    def mark_received(self, now: int) -> None:
+        self.message.received, self.message.fate = now, self.fate
+
+
+class LinkFault(NamedTuple):
+    fault: Fault
+    probability: float
+    random: RandomStream
+
+
+@dataclass(slots=True)
+class Link:
+    """One direction between two nodes, or a node and a service."""
+
+    random: RandomStream
+    faults: list[LinkFault]
+    last_arrival: int = 0
+
+
+class Network:
+    def __init__(
+        self, settings: Settings, seed: int, events: EventQueue, deliver: Callable[[Packet], None]
+    ) -> None:
+        self._settings, self._seed, self._events, self._deliver = settings, seed, events, deliver
+        drawn_latency = Random(f"{seed} latency").choice(_LATENCIES)
+        self.latency = drawn_latency if settings.latency is None else settings.latency
+        self._distribution = settings.latency_distribution or (
+            "exponential" if settings.latency is None else "constant"
+        )
+        self._limit = settings.message_limit
+        self._links: dict[tuple[str, str], Link] = {}
+        self._requests: dict[tuple[str, str, str], list[int]] = {}
+        """For each requester, server and `msg_id`, the incarnations that still await a reply."""
+        self.messages: list[Message] = []
+        self.last_late_arrival = 0
+        """When the last message that a fault has delayed or duplicated arrives."""
+
+    def get_link(self, sender: str, receiver: str) -> Link:
+        if (sender, receiver) not in self._links:
+            self._links[sender, receiver] = Link(RandomStream(self._seed, f"{sender} {receiver}"), [])
+        return self._links[sender, receiver]
+
+    def post(self, sender: str, receiver: str, body: dict[str, object]) -> None:
+        """Send the message of a client or a service."""
+        self.send(sender, build_envelope(sender, receiver, body))
+
+    def send(self, sender: str, envelope: Envelope, incarnation: int = 0) -> None:
+        now, receiver = self._events.now, envelope.dest
+        number, message = len(self.messages), self._record(sender, envelope)
+        if is_client(sender) or is_client(receiver):
+            packet = Packet(number, envelope, message, "delivered", incarnation, None)
+            self._events.schedule(now + _MIN_LATENCY, self._deliver, packet)
+            return
+        requesters = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
+        requester = requesters.pop(0) if requesters else None
+        packet = Packet(number, envelope, message, "delivered", incarnation, requester)
+        link = self.get_link(sender, receiver)
+        arrival = now + max(_MIN_LATENCY, self._draw_latency(link))
+        if self._settings.latency_distribution is None:
+            arrival = link.last_arrival = max(arrival, link.last_arrival)
+        if link.faults:
+            self._send_with_faults(packet, link, arrival)
+        else:
+            self._events.schedule(arrival, self._deliver, packet)
+
+    def expect_reply(self, packet: Packet) -> None:
+        """Note that a server has read a node's request, since the node reuses its ids after a restart."""
+        sender, receiver = packet.message.sender, packet.message.receiver
+        key = sender, receiver, str(packet.envelope.body.get("msg_id"))
+        self._requests.setdefault(key, []).append(packet.incarnation)
+
+    def find_busiest(self, nodes: Sequence[str]) -> str:
+        """Return the node that sent most messages to the others in the last second; the first if they tie."""
+        counts = Counter[str]()
+        for message in reversed(self.messages):
+            if message.sent < self._events.now - SECOND:
+                break
+            if message.receiver in nodes:
+                counts[message.sender] += 1
+        return max(nodes, key=lambda node: counts[node])
+
+    def _record(self, sender: str, envelope: Envelope) -> Message:
+        if len(self.messages) >= self._limit:
+            raise RunEnded(explain_message_limit(self.messages, self._settings, self.latency))
+        self.messages.append(Message(sender, envelope.dest, envelope.line, self._events.now))
+        return self.messages[-1]
+
+    def _draw_latency(self, link: Link) -> int:
+        if self._distribution == "constant":
+            return self.latency
+        fraction, _ = link.random.draw(self._events.now)
+        return int(self.latency * (2 * fraction if self._distribution == "uniform" else -log(1 - fraction)))
+
+    def _send_with_faults(self, packet: Packet, link: Link, arrival: int) -> None:
+        hits: dict[str, tuple[Fault, int]] = {}
+        for fault, probability, random in link.faults:
+            chance, fraction = random.draw(self._events.now)
+            if chance < probability:
+                hits[fault.kind] = fault, arrival + MILLISECOND + int(_MAX_DELAY * fraction**3)
+        if loss := hits.get("partition") or hits.get("drop"):
+            fault, _ = loss
+            fault.has_struck = True
+            packet.message.fate = "dropped" if fault.kind == "drop" else "partitioned"
+            return
+        if "delay" in hits:
+            self._send_late(packet._replace(fate="delayed"), *hits["delay"])
+        else:
+            self._events.schedule(arrival, self._deliver, packet)
+        if "duplicate" in hits:
+            copy = self._record(packet.message.sender, packet.envelope)
+            self._send_late(packet._replace(message=copy, fate="duplicated"), *hits["duplicate"])
+
+    def _send_late(self, packet: Packet, fault: Fault, arrival: int) -> None:
+        fault.has_struck = True
+        self.last_late_arrival = max(self.last_late_arrival, arrival)
+        self._events.schedule(arrival, self._deliver, packet)

@@ -1,0 +1,294 @@
+"""One node in a run: its setup, the turns of its machine, and its input and output."""
+
+from __future__ import annotations
+
+import signal
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.formatting import format_duration, shorten
+from dscheck.simulation.envelopes import SETUP_CLIENT, Envelope, build_envelope, is_client, parse_envelope
+from dscheck.simulation.events import EventQueue, RandomStream
+from dscheck.simulation.limits import OutputMeter
+from dscheck.simulation.machines.machine import Chunk, Machine, Turn
+from dscheck.simulation.network import Network, Packet
+from dscheck.simulation.plan import MICROSECOND, MILLISECOND, SECOND, Settings, Trigger
+from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.trace import Failure, Fault, RunEnded
+
+_BOOT_INTERVAL: Final = 3 * MILLISECOND
+"""Nodes start one after another, so that generators that are seeded from the clock differ."""
+_MIN_LOOKAHEAD: Final = 200 * MICROSECOND
+_MAX_LOOKAHEAD: Final = 10 * MILLISECOND
+"""A node may run this far ahead of the run's clock. That saves turns if it polls, and only delays its input."""
+_KEPT_LOG_BYTES: Final = 2**20
+
+
+class Watch(NamedTuple):
+    """An action that runs directly after the node's next message of some kind."""
+
+    trigger: Trigger
+    action: Callable[[], None]
+
+
+@dataclass(slots=True)
+class Surroundings:
+    """What the nodes of a run share."""
+
+    settings: Settings
+    seed: int
+    events: EventQueue
+    network: Network
+    meter: OutputMeter
+    fault_times: list[int] = field(default_factory=list)
+    """The planned times of the faults that have not begun, in order. No node runs ahead past the first."""
+
+
+@dataclass(slots=True)
+class _Process:
+    """The state that a kill discards."""
+
+    setup: deque[dict[str, Any]]
+    """The setup requests that it has not answered. Only the first has been sent."""
+    inbox: list[Packet] = field(default_factory=list)
+    held: list[Packet] = field(default_factory=list)
+    """The messages that wait for the end of the setup."""
+    admits_peers: bool = False
+    partial_line: bytearray = field(default_factory=bytearray)
+    next_turn: int | None = None
+    lookahead: int = _MIN_LOOKAHEAD
+    has_exited: bool = False
+
+
+class Node:
+    def __init__(
+        self, name: str, machine: Machine, setup: Sequence[dict[str, Any]], around: Surroundings
+    ) -> None:
+        self.name, self.machine, self._setup, self._around = name, machine, setup, around
+        self._events, self._network = around.events, around.network
+        self._peers = around.settings.node_names
+        self._servers = {*self._peers, *SERVICE_NAMES}
+        self._random = RandomStream(around.seed, f"boot {name}")
+        self._process: _Process | None = None
+        self._outages = 1
+        """Faults overlap, so the node starts when each `kill` has had its `start`. Pauses count likewise."""
+        self._pauses = 0
+        self._incarnation = 0
+        self._setup_id = 0
+        self._log_size = 0
+        self.log = deque[Chunk]()
+        self.watches: list[Watch] = []
+        self.pause_faults: list[Fault] = []
+        """The active ones. They strike when the node misses a turn."""
+        self.clock_faults: list[Fault] = []
+        """The active ones. They strike when the node takes a turn."""
+        self._missed_turns = 0
+        self.last_output = 0
+        self.ignored_requests = 0
+        """The number of clients' requests that it has read since its last message."""
+
+    @property
+    def is_running(self) -> bool:
+        return self._process is not None
+
+    @property
+    def is_ready(self) -> bool:
+        return self._process is not None and not self._process.setup
+
+    def start(self) -> None:
+        fraction, _ = self._random.draw(self._events.now)
+        time = self._events.now + int((self._peers.index(self.name) + fraction / 2) * _BOOT_INTERVAL)
+        self._events.schedule(time, self._boot)
+
+    def kill(self, *, loses_power: bool) -> bool:
+        """Return whether that ended a program or lost data."""
+        process, self._process = self._process, None
+        self._outages += 1
+        self._incarnation += 1
+        self.ignored_requests = 0
+        if process:
+            for packet in (*process.inbox, *process.held):
+                packet.message.fate = "down"
+        if loses_power:
+            return self.machine.lose_power() > 0 or process is not None
+        self.machine.kill()
+        return process is not None
+
+    def pause(self) -> None:
+        self._pauses += 1
+        if self._process:
+            self.machine.set_paused(True)
+
+    def resume(self) -> None:
+        self._pauses -= 1
+        if self._process and not self._pauses:
+            self.machine.set_paused(False)
+            self._request_turn(self._process, self._events.now)
+
+    def receive(self, packet: Packet) -> None:
+        process, sender = self._process, packet.message.sender
+        is_stale_setup = sender == SETUP_CLIENT and packet.incarnation != self._incarnation
+        if process is None or is_stale_setup or packet.requester_incarnation not in (None, self._incarnation):
+            packet.message.fate = "down"
+        elif process.setup and not self._admits_during_setup(process, sender):
+            process.held.append(packet)
+        else:
+            process.inbox.append(packet)
+            self._request_turn(process, self._events.now)
+
+    def handle_setup_reply(self, packet: Packet) -> None:
+        process, body = self._process, packet.envelope.body
+        if not (process and process.setup and body.get("in_reply_to") == self._setup_id):
+            return
+        request = process.setup.popleft()["type"]
+        if body.get("type") != f"{request}_ok":
+            text = f"{self.name} did not answer {request} with {request}_ok: {_quote(packet.envelope.line)}"
+            raise RunEnded(Failure("broken line", self.name, text))
+        self._continue_setup(process)
+
+    def describe_hang(self, waited: int) -> Failure:
+        process = self._process
+        assert process is not None
+        duration = format_duration(waited / SECOND)
+        if process.setup:
+            request = process.setup[0]["type"]
+            text = f"did not answer {request} within {duration}"
+            advice = f'send {request}_ok to {SETUP_CLIENT} with "in_reply_to", and flush standard output'
+        else:
+            text = f"sent nothing in the {duration} of recovery, although it received requests"
+            advice = "look for a deadlock, a wait without a timeout, or standard output that is not flushed"
+        if process.partial_line.strip():
+            advice = f"its last output lacks a line break: {_quote(bytes(process.partial_line))}"
+        return Failure("hang", self.name, f"{self.name} {text}; {advice}")
+
+    def _boot(self) -> None:
+        self._outages -= 1
+        if self._outages:
+            return
+        fraction, _ = self._random.draw(self._events.now)
+        self.machine.start(int(fraction * 2**53))
+        self.machine.set_paused(self._pauses > 0)
+        self._process = _Process(deque(self._setup))
+        self._continue_setup(self._process)
+        self._admit_peers_later(self._process)
+
+    def _continue_setup(self, process: _Process) -> None:
+        if process.setup:
+            self._setup_id += 1
+            envelope = build_envelope(SETUP_CLIENT, self.name, {**process.setup[0], "msg_id": self._setup_id})
+            self._network.send(SETUP_CLIENT, envelope, self._incarnation)
+        else:
+            self._release_held(process)
+
+    def _admits_during_setup(self, process: _Process, sender: str) -> bool:
+        if sender == SETUP_CLIENT or sender in SERVICE_NAMES:
+            return True
+        return process.admits_peers and not is_client(sender)
+
+    def _admit_peers(self, process: _Process, missed_turns: int) -> None:
+        """A node whose setup takes long may be waiting for its peers, unless a pause has held it up."""
+        if process is not self._process or not process.setup:
+            return
+        if self._pauses or missed_turns != self._missed_turns:
+            self._admit_peers_later(process)
+        else:
+            process.admits_peers = True
+            self._release_held(process)
+
+    def _admit_peers_later(self, process: _Process) -> None:
+        time = self._events.now + self._around.settings.init_timeout // 2
+        self._events.schedule(time, self._admit_peers, process, self._missed_turns)
+
+    def _release_held(self, process: _Process) -> None:
+        held, process.held = process.held, []
+        for packet in held:
+            self.receive(packet)
+
+    def _request_turn(self, process: _Process, time: int) -> None:
+        if process.next_turn is None or time < process.next_turn:
+            process.next_turn = time
+            self._events.schedule(time, self._take_turn, process, time)
+
+    def _take_turn(self, process: _Process, time: int) -> None:
+        if process is not self._process or process.next_turn != time or process.has_exited:
+            return
+        process.next_turn = None
+        for fault in self.pause_faults if self._pauses else self.clock_faults:
+            fault.has_struck = True
+        if self._pauses:
+            self._missed_turns += 1
+            return
+        now, data = self._events.now, self._drain_inbox(process)
+        process.lookahead = _MIN_LOOKAHEAD if data else min(2 * process.lookahead, _MAX_LOOKAHEAD)
+        until = now + process.lookahead
+        if fault_times := self._around.fault_times:
+            until = min(until, max(fault_times[0], now + _MIN_LOOKAHEAD))
+        turn = self.machine.run(now, until, data, stop_at_output=bool(self.watches))
+        if turn.output or turn.log:
+            self._read_output(process, turn)
+        if turn.exit_status is not None:
+            process.has_exited = True
+            text = f"{self.name} {_describe_exit(turn.exit_status)}"
+            self._events.fail_at(turn.time, Failure("exit", self.name, text))
+        elif turn.wake_time is not None:
+            self._request_turn(process, turn.wake_time)
+
+    def _drain_inbox(self, process: _Process) -> bytes:
+        lines = []
+        for packet in process.inbox:
+            packet.mark_received(self._events.now)
+            if is_client(packet.message.sender):
+                self.ignored_requests += 1
+            elif packet.envelope.body.get("msg_id") is not None:
+                self._network.expect_reply(packet)
+            lines.append(b'{"id":%d,%b\n' % (packet.number, packet.envelope.line[1:]))
+        process.inbox.clear()
+        return b"".join(lines)
+
+    def _read_output(self, process: _Process, turn: Turn) -> None:
+        for chunk in turn.log:
+            self.log.append(chunk)
+            self._log_size += len(chunk.data)
+            while self._log_size - len(self.log[0].data) >= _KEPT_LOG_BYTES:
+                self._log_size -= len(self.log.popleft().data)
+        self._around.meter.add(self.name, turn.time, sum(len(chunk.data) for chunk in turn.output + turn.log))
+        for time, data in turn.output:
+            process.partial_line += data
+            if b"\n" in data:
+                *lines, process.partial_line = process.partial_line.split(b"\n")
+                for line in lines:
+                    if line.strip():
+                        self._send(time, bytes(line))
+
+    def _send(self, time: int, line: bytes) -> None:
+        try:
+            envelope = parse_envelope(line, self._servers)
+        except ValueError as error:
+            text = f"{self.name} wrote a line that {error}: {_quote(line)}"
+            self._events.fail_at(time, Failure("broken line", self.name, text))
+            return
+        self.last_output, self.ignored_requests = time, 0
+        self._events.schedule(time, self._network.send, self.name, envelope, self._incarnation)
+        if self.watches and envelope.dest != SETUP_CLIENT:
+            self._fire_watches(time, envelope)
+
+    def _fire_watches(self, time: int, envelope: Envelope) -> None:
+        trigger = "reply" if is_client(envelope.dest) else "message"
+        for watch in [watch for watch in self.watches if watch.trigger == trigger]:
+            self.watches.remove(watch)
+            self.pause()  # the machine is ahead of the run's clock, and must not move on before the action
+            self._events.schedule(time, watch.action)
+            self._events.schedule(time, self.resume)
+
+
+def _quote(line: bytes) -> str:
+    return repr(shorten(line.decode(errors="replace"), 200))
+
+
+def _describe_exit(status: int) -> str:
+    if status >= 0:
+        return f"exited with status {status}"
+    names = {number.value: number.name for number in signal.Signals}
+    return f"was ended by {names.get(-status, f'signal {-status}')}"

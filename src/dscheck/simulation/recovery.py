@@ -1,0 +1,128 @@
+"""The recovery phase in simulated time: waits until the healed nodes work again, and then reads each of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import cycle
+from typing import Final
+
+from dscheck.common.account import Account, Doubt
+from dscheck.common.option_names import format_option
+from dscheck.simulation.nodes import Node
+from dscheck.simulation.plan import MILLISECOND, SECOND
+from dscheck.simulation.trace import RunEnded
+from dscheck.simulation.world import World
+
+_RETRY_INTERVAL: Final = 100 * MILLISECOND
+_OVERTIME: Final = 2 * SECOND
+"""The time for further final reads, where the read of one node is enough."""
+_MAX_EXTENSIONS: Final = 10
+"""A step or final read may consist of many requests, so it gets the time limit this many times."""
+
+
+class Recovery:
+    """Create it when the last fault has ended, and run it after the last call of the plan.
+
+    Args:
+        numbers: Step numbers for further calls.
+        clock_lead: What each wait is extended by, for timers that were set while a clock was ahead.
+    """
+
+    def __init__(self, world: World, numbers: Iterator[int], *, had_faults: bool, clock_lead: int) -> None:
+        self._world, self._events, self._clients = world, world.events, world.clients
+        self._numbers, self._had_faults = numbers, had_faults
+        self._timeout = world.settings.recovery_timeout + clock_lead
+        self._settle = world.settings.settle + clock_lead
+        self._earlier_successes = self._count_successes()
+        self._start = 0
+
+    def run(self) -> Account:
+        """Raises RunEnded if a node hangs."""
+        world, events = self._world, self._events
+        world.wait_for_setup(max(self._timeout, world.settings.init_timeout))
+        self._start = events.now
+        events.advance(max(0, world.network.last_late_arrival - events.now))
+        events.advance(SECOND, lambda: self._clients.is_idle)
+        self._probe()
+        self._wait_for_clients()
+        if world.workload.has_final_read:
+            if world.workload.needs_settling:
+                events.advance(self._settle)
+            self._read_every_node()
+        if events.now - self._start >= self._timeout and (silent := self._list_silent_nodes()):
+            raise RunEnded(silent[0].describe_hang(events.now - self._start))
+        return self._build_account()
+
+    def _count_successes(self) -> dict[str, int]:
+        return {name: counts["ok"] for name, counts in self._clients.outcomes.items() if counts["ok"]}
+
+    def _list_unrecovered(self) -> list[str]:
+        """Return the functions that succeeded before the last fault ended, but not since."""
+        if not self._had_faults:
+            return []
+        successes = self._count_successes()
+        if successes == self._earlier_successes:
+            return ["operation"]
+        return [name for name, count in self._earlier_successes.items() if successes[name] == count]
+
+    def _list_silent_nodes(self) -> list[Node]:
+        nodes = self._world.nodes.values()
+        return [node for node in nodes if node.ignored_requests and node.last_output <= self._start]
+
+    def _probe(self) -> None:
+        """Make further calls until each function has succeeded again, and no node ignores its requests."""
+        end = self._events.now + self._timeout
+        for node in cycle(self._world.nodes.values()):
+            unrecovered, silent = self._list_unrecovered(), self._list_silent_nodes()
+            if self._events.now >= end or not (unrecovered or silent):
+                return
+            if unrecovered or node in silent:
+                self._clients.start_step(node.name, next(self._numbers))
+                self._events.advance(_RETRY_INTERVAL)
+                self._events.advance(SECOND // 2, lambda: self._clients.is_idle)
+
+    def _wait_for_clients(self) -> None:
+        timeout = _MAX_EXTENSIONS * max(self._timeout, self._world.settings.reply_timeout)
+        self._events.advance(timeout, lambda: self._clients.is_idle)
+
+    def _list_unread(self) -> list[str]:
+        return [name for name in self._world.nodes if name not in self._clients.read_nodes]
+
+    def _read_every_node(self) -> None:
+        end = self._events.now + self._timeout
+        while self._events.now < end and self._clients.is_idle:
+            for name in self._list_unread():
+                self._clients.start_final_read(name)
+            self._wait_for_clients()
+            if not self._list_unread():
+                return
+            if self._has_read_enough() and not self._list_silent_nodes():
+                end = min(end, self._events.now + _OVERTIME)
+            self._events.advance(5 * _RETRY_INTERVAL)
+
+    def _has_read_enough(self) -> bool:
+        """Replicas that converge must all be read. Otherwise a node may refuse clients, as a follower does."""
+        return (
+            not self._list_unread() if self._world.workload.needs_settling else bool(self._clients.read_nodes)
+        )
+
+    def _build_account(self) -> Account:
+        remedy = f"see the nodes' logs; if they need more time, raise {format_option('recovery_timeout')}"
+        reasons = [f"no {name} succeeded after the last fault" for name in self._list_unrecovered()]
+        if not self._clients.is_idle:
+            reasons.append("a call of the workload never ended")
+        warnings: list[str] = []
+        assumptions = []
+        if self._world.workload.has_final_read:
+            problems = warnings if self._has_read_enough() else reasons
+            for name in self._list_unread():
+                error = self._clients.unread_nodes.get(name, "no reply")
+                problems.append(f"the final read of {name} did not complete: {error}")
+            if self._world.workload.needs_settling:
+                seconds = self._world.settings.settle / SECOND
+                assumptions.append(f"the replicas caught up in the {seconds:g} s before the final reads")
+        return Account(
+            assumptions=tuple(assumptions),
+            untested=tuple(Doubt(reason, remedy) for reason in reasons),
+            warnings=tuple(warnings),
+        )

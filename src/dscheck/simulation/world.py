@@ -1,0 +1,88 @@
+"""The participants of a run, connected by its network: nodes, services and clients."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from dscheck.simulation.clients import Clients
+from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
+from dscheck.simulation.events import EventQueue
+from dscheck.simulation.limits import OutputMeter
+from dscheck.simulation.machines.machine import Machine
+from dscheck.simulation.network import Network, Packet
+from dscheck.simulation.nodes import Node, Surroundings
+from dscheck.simulation.plan import MILLISECOND, SECOND, Settings
+from dscheck.simulation.services import SERVICE_NAMES, Services
+from dscheck.simulation.topologies import build_topology
+from dscheck.simulation.trace import RunEnded
+from dscheck.simulation.workloads import WorkloadFactory
+
+_TEMPORARILY_UNAVAILABLE: Final = 11
+
+
+class World:
+    def __init__(
+        self,
+        machines: Sequence[Machine],
+        workload: WorkloadFactory,
+        settings: Settings,
+        seed: int,
+        events: EventQueue,
+    ) -> None:
+        self.settings, self.events, self.workload = settings, events, workload
+        self.network = Network(settings, seed, events, self._deliver)
+        self.surroundings = Surroundings(settings, seed, events, self.network, OutputMeter(settings))
+        names = settings.node_names
+        topology = {"type": "topology", "topology": build_topology(settings.topology, names)}
+        self.nodes: dict[str, Node] = {}
+        for name, machine in zip(names, machines, strict=True):
+            setup: list[dict[str, Any]] = [{"type": "init", "node_id": name, "node_ids": names}]
+            if workload.needs_topology:
+                setup.append(topology)
+            self.nodes[name] = Node(name, machine, setup, self.surroundings)
+        self._services = Services(seed)
+        self.clients = Clients(
+            workload,
+            names,
+            seed,
+            now=lambda: events.now,
+            send=self.network.post,
+            schedule=events.schedule,
+            timeout=settings.reply_timeout,
+        )
+
+    def wait_for_setup(self, timeout: int) -> None:
+        """Wait until all nodes have started and answered `init` and `topology`. Raises RunEnded for a hang."""
+        nodes = self.nodes.values()
+        self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
+        if not self.events.advance(timeout, lambda: all(node.is_ready for node in nodes)):
+            raise RunEnded(next(node for node in nodes if not node.is_ready).describe_hang(timeout))
+
+    def _deliver(self, packet: Packet) -> None:
+        sender, now = packet.message.sender, self.events.now
+        src, dest, body, _ = packet.envelope
+        if node := self.nodes.get(dest):
+            node.receive(packet)
+            if not node.is_running and is_client(sender):
+                self._refuse(sender, dest, body)
+            return
+        packet.mark_received(now)
+        if dest in SERVICE_NAMES:
+            self.network.expect_reply(packet)
+            self.network.post(dest, src, self._services.handle(dest, src, body, now))
+        elif dest != SETUP_CLIENT:
+            self.clients.deliver({"src": sender, "dest": dest, "body": body})
+        elif sender in self.nodes:
+            self.nodes[sender].handle_setup_reply(packet)
+
+    def _refuse(self, client: str, node: str, request: dict[str, Any]) -> None:
+        """Fail a call like a refused connection. A timeout would leave it open, which hides anomalies."""
+        body = {
+            "type": "error",
+            "code": _TEMPORARILY_UNAVAILABLE,
+            "text": f"{node} is down",
+            "in_reply_to": request.get("msg_id"),
+        }
+        reply = {"src": node, "dest": client, "body": body}
+        self.events.schedule(self.events.now + 10 * MILLISECOND, self.clients.deliver, reply)
