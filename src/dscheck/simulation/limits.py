@@ -18,7 +18,7 @@ _BURST_HOPS: Final = 200
 
 
 def explain_message_limit(messages: Sequence[Message], settings: Settings, latency: int) -> Failure | Limit:
-    """Return a flood if most of the limit went into one burst between nodes. A lower limit accuses no node."""
+    """Return a flood if most of the limit went into one burst between nodes. A low limit finds none."""
     window, nodes = min(SECOND, _BURST_HOPS * latency), set(settings.node_names)
     start = messages[-1].sent - window
     senders = Counter(

@@ -11,12 +11,12 @@ from typing import Final
 
 from dscheck.common.formatting import format_duration, join_with_and
 from dscheck.recording.faults import PARTITIONS, build_shape
-from dscheck.simulation.world import World
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import LinkFault
 from dscheck.simulation.nodes import Node, Watch
 from dscheck.simulation.plan import NETWORK_FAULTS, SECOND, FaultStep
 from dscheck.simulation.trace import Fault
+from dscheck.simulation.world import World
 
 VIRTUAL_FAULTS: Final = ("clock", "power")
 """The kinds of faults that are not injected in real time."""

@@ -22,7 +22,7 @@ _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
 _MIN_LOOKAHEAD: Final = 200 * MICROSECOND
 _MAX_LOOKAHEAD: Final = 10 * MILLISECOND
-"""A node may run this far ahead of the run's clock. That saves turns if it polls, and only delays its input."""
+"""A node may run this far ahead of the run's clock. That saves turns, and only delays its input."""
 _KEPT_LOG_BYTES: Final = 2**20
 
 

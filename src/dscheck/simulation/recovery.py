@@ -1,4 +1,4 @@
-"""The recovery phase in simulated time: waits until the healed nodes work again, and then reads each of them."""
+"""The recovery phase: waits until the healed nodes work again, and then reads each of them."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ class Recovery:
             self._events.advance(5 * _RETRY_INTERVAL)
 
     def _has_read_enough(self) -> bool:
-        """Replicas that converge must all be read. Otherwise a node may refuse clients, as a follower does."""
+        """Replicas that converge must all be read. Otherwise a node may refuse clients, like a follower."""
         return (
             not self._list_unread() if self._world.workload.needs_settling else bool(self._clients.read_nodes)
         )

@@ -53,7 +53,7 @@ class World:
         )
 
     def wait_for_setup(self, timeout: int) -> None:
-        """Wait until all nodes have started and answered `init` and `topology`. Raises RunEnded for a hang."""
+        """Wait until all nodes have answered `init` and `topology`. Raises RunEnded for a hang."""
         nodes = self.nodes.values()
         self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
         if not self.events.advance(timeout, lambda: all(node.is_ready for node in nodes)):

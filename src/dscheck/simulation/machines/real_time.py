@@ -9,7 +9,8 @@ import subprocess
 import sys
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from shutil import rmtree
+from tempfile import TemporaryDirectory, mkdtemp
 from typing import Final
 
 from dscheck.common.errors import DscheckError
@@ -26,21 +27,22 @@ class RealTimeHost(Host):
 
     def __init__(self, program: Program) -> None:
         self._program = program
+        self._folder = mkdtemp(prefix="dscheck-nodes-")
 
     def create_machine(self) -> Machine:
-        return _RealTimeMachine(self._program)
+        return _RealTimeMachine(self._program, self._folder)
 
     def close(self) -> None:
-        """It holds nothing."""
+        rmtree(self._folder, ignore_errors=True)
 
 
 class _RealTimeMachine(Machine):
     """A turn only polls the pipes. The program runs below a supervisor that ends it if dscheck dies."""
 
-    def __init__(self, program: Program) -> None:
+    def __init__(self, program: Program, parent_folder: str) -> None:
         super().__init__()
         self._program = program
-        self._folder = TemporaryDirectory(prefix="dscheck-node-", ignore_cleanup_errors=True)
+        self._folder = TemporaryDirectory(dir=parent_folder, ignore_cleanup_errors=True)
         self._cleanup = ExitStack()
         self._group: int | None = None
         self._unwritten = bytearray()
