@@ -1,0 +1,59 @@
+"""Drawing, storing and validating plans and settings."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from dscheck.common.stored import StoredFileError
+from dscheck.simulation.plan import FAULT_KINDS, FAULTS, CallStep, FaultStep, Plan, Settings, draw_plan
+
+
+def test_plans_cover_all_faults_and_survive_json() -> None:
+    settings = Settings(faults=FAULT_KINDS, rate=1)
+    assert Settings.from_json(json.loads(json.dumps(settings.to_json()))) == settings
+    faults = []
+    for seed in range(80):
+        plan = draw_plan(settings, seed)
+        assert Plan.from_json(json.loads(json.dumps(plan.to_json()))) == plan
+        faults += [step for step in plan.steps if isinstance(step, FaultStep)]
+    assert {step.fault for step in faults} == set(FAULTS)
+    assert all(step.time + step.duration <= settings.duration for step in faults)
+
+
+def test_a_chosen_variant_is_the_only_fault_and_changes_no_call() -> None:
+    steps = draw_plan(Settings(faults=("kill:all",)), 1).steps
+    assert {step.fault for step in steps if isinstance(step, FaultStep)} == {"kill:all"}
+    assert tuple(step for step in steps if isinstance(step, CallStep)) == draw_plan(Settings(), 1).steps
+
+
+@pytest.mark.parametrize(
+    ("change", "problem"),
+    [
+        ({"nodes": 0}, "nodes=0"),
+        ({"rate": float("nan")}, "rate=nan"),
+        ({"settle": "1s"}, "settings.settle is not an integer"),
+        ({"faults": ["kil"]}, "Did you mean"),
+        ({"faults": ["drop"], "nodes": 1}, "at least 2 nodes"),
+    ],
+)
+def test_invalid_settings_are_refused(change: dict[str, Any], problem: str) -> None:
+    with pytest.raises(StoredFileError, match=problem):
+        Settings.from_json(Settings().to_json() | change)
+
+
+@pytest.mark.parametrize(
+    ("step", "problem"),
+    [
+        ({}, "no field 'time'"),
+        ({"time": -1, "node": "n0", "number": 1}, "time is -1"),
+        ({"time": 0, "node": "n9", "number": 1}, "no node 'n9'"),
+        ({"time": 0, "node": "n0", "number": 0}, "another call"),
+        (FaultStep(0, "kill", 0, ("n0",)).to_json() | {"nodes": []}, "at least one node"),
+    ],
+)
+def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
+    with pytest.raises(StoredFileError, match=rf"steps\[1\]: .*{problem}"):
+        Plan.from_json({"seed": 0, "steps": [CallStep(0, "n0", 0).to_json(), step]}).validate(Settings())
