@@ -6,7 +6,6 @@ import json
 import pickle
 
 import pytest
-from tests.simulation.fake_machines import Echo, FakeHost, Json
 
 from dscheck.common.verdict import Verdict
 from dscheck.simulation.checking import check_run
@@ -24,6 +23,7 @@ from dscheck.simulation.plan import MILLISECOND as MS
 from dscheck.simulation.run import Run, execute
 from dscheck.simulation.trace import Message
 from dscheck.simulation.workloads import find_workload
+from simulation.fake_machines import Echo, FakeHost, Json
 
 ALL = ("n0", "n1", "n2")
 CALL = CallStep(10 * MS, "n0", 0)

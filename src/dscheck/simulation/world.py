@@ -69,8 +69,9 @@ class World:
             return
         packet.mark_received(now)
         if dest in SERVICE_NAMES:
-            self.network.expect_reply(packet)
-            self.network.post(dest, src, self._services.handle(dest, src, body, now))
+            if reply := self._services.handle(dest, src, body, now):
+                self.network.expect_reply(packet)
+                self.network.post(dest, src, reply)
         elif dest != SETUP_CLIENT:
             self.clients.deliver({"src": sender, "dest": dest, "body": body})
         elif sender in self.nodes:
