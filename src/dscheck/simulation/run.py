@@ -129,17 +129,13 @@ class _Execution:
         return self._nemesis.describe(step)
 
     def _build_account(self) -> Account:
+        """Whether each function succeeded and each fault struck is decided over all runs, not here."""
         outcomes, faults = sorted(self._world.clients.outcomes.items()), self._nemesis.faults
         exercised = [Exercise(f"{name} call", sum(parts.values()), dict(parts)) for name, parts in outcomes]
         for kind in sorted({fault.kind for fault in faults}):
             strikes = [fault.has_struck for fault in faults if fault.kind == kind]
             exercised.append(Exercise(f"{kind} fault", len(strikes), {"struck": sum(strikes)}))
         doubts = [self._cause.doubt] if isinstance(self._cause, Limit) else []
-        doubts += [
-            Doubt(f"no {name} succeeded", "see the nodes' logs")
-            for name, parts in outcomes
-            if not parts["ok"]
-        ]
         if not self._world.events.is_virtual:
             doubts += [
                 Doubt(f"the fault {name} was not injected", "it does not work in real time, so leave it out")
