@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import NamedTemporaryFile
 from typing import Final
 
 from dscheck.common.account import Account, Doubt
@@ -98,7 +98,7 @@ def check_run(
         return _build_undecided(run, None, f"{_NOTHING_TESTED}: no call was recorded")
     if verification.verdict is Verdict.VIOLATED:
         return _build_violated(verification)
-    if reason := _find_vacuity(verification):
+    if not verification.account.obstacle and (reason := _find_vacuity(verification)):
         doubt = Doubt(f"{_NOTHING_TESTED}: {reason}", "simulate for longer, or at a higher rate")
         verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
     if verification.verdict is Verdict.HOLDS:
@@ -107,10 +107,10 @@ def check_run(
 
 
 def _read_history(content: bytes) -> History:
-    with TemporaryDirectory(prefix="dscheck-") as folder:  # the engine parses only files
-        path = Path(folder, "history.jsonl")
-        path.write_bytes(content)
-        return native.read(path)
+    with NamedTemporaryFile(prefix="dscheck-", suffix=".jsonl") as file:  # the engine parses only files
+        file.write(content)
+        file.flush()
+        return replace(native.read(Path(file.name)), name="history.jsonl")
 
 
 def _format_phrase(verification: Verification) -> str:
@@ -127,13 +127,13 @@ def _build_violated(verification: Verification) -> RunCheck:
 
 
 def _find_vacuity(verification: Verification) -> str:
-    """Return why no call could have shown a violation. `verify` looks for that only if some call failed."""
+    """Return why the calls were too few to test anything. `verify` only reports that too many failed."""
     history, datatype = verification.history, verification.datatype
     if datatype == "unique-ids" and (history.outcome == OK).sum() < 2:
         return "fewer than two ids were generated"
-    if datatype in _READ_WRITE_TYPES and not history.outcome.any():
+    if datatype in _READ_WRITE_TYPES:
         activity = measure_activity(history, Decisions(datatype=datatype), lambda _: ())
-        return "" if activity.is_tested else "no read followed a write"
+        return "" if activity.is_tested or activity.has_read_after_write else "no read followed a write"
     return ""
 
 

@@ -7,7 +7,7 @@ node and has at most one pending request. After an indeterminate call, a new cli
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from random import Random
@@ -19,7 +19,7 @@ from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Progress, summarize_error
 from dscheck.simulation.coroutines import Coroutine
 from dscheck.simulation.recorder import SimulatedRecorder
-from dscheck.simulation.rpc import Body, NodeSession, RpcError, quote
+from dscheck.simulation.rpc import TIMEOUT, Body, NodeSession, Reply, RpcError, quote
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
 _DEFAULT_TIMEOUT: Final = 5 * 10**9
@@ -35,7 +35,7 @@ class _ClientState:
     name: str
     node: str
     processes: capture.Client
-    memory: dict[Any, Any] = field(default_factory=dict)
+    memory: dict[Any, Any]
     last_msg_id: int = 0
 
 
@@ -75,7 +75,7 @@ class Clients:
         schedule: Callable[[int, Callable[[], None]], object],
         timeout: int = _DEFAULT_TIMEOUT,
     ) -> None:
-        self._seed, self._timeout = seed, timeout
+        self._nodes, self._seed, self._timeout = node_names, seed, timeout
         self._now, self._send, self._schedule = now, send, schedule
         self._marks_final_reads = workload_factory.needs_settling
         with locate_errors():
@@ -97,6 +97,8 @@ class Clients:
         self._idle_coroutines: list[Coroutine] = []
         self._waiting: dict[tuple[str, int], _Step] = {}
         """The suspended steps, by client and `msg_id`."""
+        self._unmatched: dict[str, Body] = {}
+        """The last message to each client that is not a reply. It may explain a timeout."""
 
     @property
     def is_idle(self) -> bool:
@@ -122,9 +124,11 @@ class Clients:
 
     def deliver(self, message: Mapping[str, Any]) -> None:
         """Handle a message to a client. Any node may reply; late and repeated replies are ignored."""
-        msg_id = message["body"].get("in_reply_to")
-        if type(msg_id) is int:
-            self._resume(message["dest"], msg_id, message["body"])
+        client, sender, body = message["dest"], message.get("src"), message["body"]
+        if type(body.get("in_reply_to")) is not int:
+            self._unmatched[client] = body
+        elif step := self._waiting.pop((client, body["in_reply_to"]), None):
+            self._resume(step, Reply(str(sender) if sender in self._nodes else step.client.node, body))
 
     def close(self) -> None:
         """End the threads. Pending calls are recorded as indeterminate."""
@@ -134,7 +138,9 @@ class Clients:
 
     def _create_client(self, node: str, memory: dict[Any, Any]) -> _ClientState:
         name = f"c{next(self._client_numbers)}"
-        return _ClientState(name, node, capture.Client(name), memory)
+        processes = capture.Client(name)
+        processes.idle.append(processes.acquire_process())
+        return _ClientState(name, node, processes, memory)
 
     def _acquire_coroutine(self) -> Coroutine:
         if self._idle_coroutines:
@@ -146,10 +152,16 @@ class Clients:
         self._switch_to(step)
         self._handle_request(step, step.coroutine.start(partial(self._perform, step)))
 
-    def _resume(self, client: str, msg_id: int, reply: Body | None) -> None:
+    def _resume(self, step: _Step, outcome: Reply | RpcError) -> None:
+        self._switch_to(step)
+        self._handle_request(step, step.coroutine.resume(outcome))
+
+    def _time_out(self, client: str, msg_id: int) -> None:
         if step := self._waiting.pop((client, msg_id), None):
-            self._switch_to(step)
-            self._handle_request(step, step.coroutine.resume(reply))
+            message = f"{step.client.node} did not reply in time"
+            if client in self._unmatched:
+                message += f'; {quote(self._unmatched[client])} has no integer "in_reply_to"'
+            self._resume(step, RpcError(message, TIMEOUT))
 
     def _switch_to(self, step: _Step) -> None:
         self.recorder.current_client = step.client.processes
@@ -166,15 +178,15 @@ class Clients:
         client = step.client
         client.last_msg_id += 1
         self._waiting[client.name, client.last_msg_id] = step
-        time_out = partial(self._resume, client.name, client.last_msg_id, None)
-        self._schedule(self._now() + self._timeout, time_out)
+        self._schedule(self._now() + self._timeout, partial(self._time_out, client.name, client.last_msg_id))
         self._send(client.name, client.node, {**request, "msg_id": client.last_msg_id})
 
     def _perform(self, step: _Step) -> None:
         """Run a step, in its coroutine."""
         node = step.client.node
+        session = NodeSession(node, step.coroutine.suspend)
         client = Client(
-            NodeSession(node, step.coroutine.suspend),
+            session,
             self.recorder,
             Random(f"{self._seed} step {step.number}"),
             self.progress,
@@ -191,6 +203,8 @@ class Clients:
                     self._workload.act(client)
             except (NoEffect, RpcError) as failure:
                 error = self.progress.last_error = summarize_error(failure)
+        if session.failure:
+            raise session.failure
         if step.is_final:
             self._record_final_read(node, error)
         elif step.client.processes.idle:  # an indeterminate call does not release its process

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from dscheck.recording.systems.system import NoEffect, Session
 
@@ -27,6 +27,12 @@ _DEFINITE_ERRORS: Final = {
 }
 _ERROR_NAMES: Final = {TIMEOUT: "timeout", 13: "crash", **_DEFINITE_ERRORS}
 _MAX_QUOTED_CHARS: Final = 200
+
+
+class Reply(NamedTuple):
+    sender: str
+    """It need not be the node that got the request."""
+    body: Body
 
 
 class RpcError(Exception):
@@ -61,16 +67,18 @@ def quote(value: Any) -> str:
 
 
 class NodeSession(Session):
-    """A client's session with one node. `exchange` sends a request, and returns the reply or None."""
+    """A client's session with one node. `exchange` sends a request, and waits for its outcome."""
 
     errors = (RpcError,)
     is_open = True
 
-    def __init__(self, node: str, exchange: Callable[[Body], Body | None]) -> None:
+    def __init__(self, node: str, exchange: Callable[[Body], Reply | RpcError]) -> None:
         self.node = node
+        self.failure: MalformedReplyError | None = None
+        """It counts even if the workload catches it."""
         self._exchange = exchange
         self._request: Body = {}
-        self._reply: Body = {}
+        self._reply = Reply(node, {})
 
     def request(self, body: Mapping[str, Any], *fields: str) -> Body:
         """Send a request, wait in simulated time, and return the body of the reply.
@@ -86,10 +94,10 @@ class NodeSession(Session):
         if not isinstance(body, Mapping) or not isinstance(body.get("type"), str):
             raise TypeError(f'a request is a dict such as {{"type": "read"}}, not {body!r:.80}')
         self._request = json.loads(json.dumps(dict(body), allow_nan=False))  # fails at the caller's line
-        reply = self._exchange(self._request)
-        if reply is None:
-            raise RpcError(f"{self.node} did not reply to {body['type']} in time", TIMEOUT)
-        self._reply = reply
+        outcome = self._exchange(self._request)
+        if isinstance(outcome, RpcError):
+            raise outcome
+        self._reply, reply = outcome, outcome.body
         if reply.get("type") == "error":
             raise self._build_error(reply)
         expected = f"{body['type']}_ok"
@@ -101,13 +109,15 @@ class NodeSession(Session):
     def require(self, condition: bool, problem: str) -> None:
         """Report the last reply as a failure of the node, unless the condition holds."""
         if not condition:
-            exchange = f"{self.node} replied to {quote(self._request)} with {quote(self._reply)}"
-            raise MalformedReplyError(self.node, f"{exchange}, but {problem}")
+            sender, body = self._reply
+            sentence = f"{sender} replied to {quote(self._request)} with {quote(body)}, but {problem}"
+            self.failure = MalformedReplyError(sender, sentence)
+            raise self.failure
 
     def _build_error(self, reply: Body) -> RpcError:
         # Maelstrom accepts an error without a valid code. Its Go library leaves out the code 0.
         code: Any = reply["code"] if type(reply.get("code")) is int else None
-        message = f"{self.node} replied with " + ("an error" if code is None else f"error {code}")
+        message = f"{self._reply.sender} replied with " + ("an error" if code is None else f"error {code}")
         if code in _ERROR_NAMES:
             message += f" ({_ERROR_NAMES[code]})"
         if reply.get("text"):

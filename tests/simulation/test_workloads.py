@@ -1,0 +1,135 @@
+"""Each built-in workload accepts a correct server, and catches wrong ones."""
+
+from __future__ import annotations
+
+from itertools import cycle
+from typing import Any
+
+import pytest
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.simulation.checking import resolve_levels
+from dscheck.simulation.rpc import Body, MalformedReplyError
+from dscheck.simulation.workloads import WORKLOADS, find_workload
+from simulation.servers import Exchange, Handler, Server, make_unreliable, make_unreplicated
+
+
+def override(workload: str, request: str, **fields: Any) -> Handler:
+    """Return a correct server, except for some fields in the replies to one type of request."""
+    server = Server(workload)
+    return lambda node, body: server(node, body) | (fields if body["type"] == request else {})
+
+
+@pytest.mark.parametrize("workload", WORKLOADS)
+def test_correct_server_passes_despite_errors_and_timeouts(workload: str) -> None:
+    assert Exchange(workload, make_unreliable(Server(workload), 1)).check().verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("workload", "phrase"),
+    [
+        ("unique-ids", "has a duplicate id"),
+        ("broadcast", "is not convergent"),
+        ("g-set", "is not convergent"),
+        ("g-counter", "is not convergent"),
+        ("pn-counter", "is not convergent"),
+        ("lin-kv", "is not linearizable"),
+        ("txn-list-append", "is not strict-serializable"),
+        ("txn-rw-register", "is not strict-serializable"),
+        ("kafka", "violates session-ordered"),
+    ],
+)
+def test_missing_replication_is_caught(workload: str, phrase: str) -> None:
+    check = Exchange(workload, make_unreplicated(workload)).check()
+    assert (check.verdict, check.phrase) == (Verdict.VIOLATED, phrase)
+
+
+@pytest.mark.parametrize(
+    ("workload", "request_type", "fields", "problem"),
+    [
+        ("echo", "echo", {"echo": "other"}, "the same as in the request"),
+        ("echo", "echo", {"type": "echo"}, 'must be "echo_ok"'),
+        ("broadcast", "read", {"messages": [False]}, "array of integers"),
+        ("g-set", "read", {"value": [7]}, "no client has sent 7"),
+        ("g-counter", "read", {"value": 1.0}, "must be an integer"),
+        ("lin-kv", "read", {"type": "read_ok", "value": True}, "only integers"),
+        ("txn-list-append", "txn", {"txn": []}, "repeat the request"),
+        ("txn-rw-register", "txn", {"txn": [["r"], 3]}, "repeat the request"),
+        ("kafka", "send", {"offset": "1"}, "must be an integer"),
+        ("kafka", "poll", {"msgs": {"0": [None]}}, "arrays of"),
+        ("kafka", "list_committed_offsets", {"offsets": dict.fromkeys("0123", 99)}, "has committed offset"),
+    ],
+)
+def test_invalid_reply_is_a_failure(workload: str, request_type: str, fields: Body, problem: str) -> None:
+    with pytest.raises(MalformedReplyError, match=problem):
+        Exchange(workload, override(workload, request_type, **fields), range(100))
+
+
+@pytest.mark.parametrize(
+    ("workload", "request_type", "fields", "anomaly"),
+    [
+        ("broadcast", "read", {"messages": None}, "lost"),
+        ("broadcast", "broadcast", {"type": "error", "code": 14}, "unexpected"),
+        ("lin-kv", "read", {"type": "error", "code": 20}, "not linearizable"),
+        ("kafka", "poll", {"msgs": {}}, "lost-write"),
+        ("unique-ids", "generate", {"id": None}, "not linearizable"),
+    ],
+)
+def test_wrong_reply_is_an_anomaly(workload: str, request_type: str, fields: Body, anomaly: str) -> None:
+    assert Exchange(workload, override(workload, request_type, **fields)).check().signature == {anomaly}
+
+
+def test_ids_are_compared_as_json() -> None:
+    def check(*ids: Any) -> Verdict:
+        replies = ({"type": "generate_ok", "id": one} for one in ids)
+        return Exchange("unique-ids", lambda *_: next(replies), range(len(ids) - 2)).check().verdict
+
+    distinct = [1, 1.0, True, "1", [1], [True], None, "", {"json": "true"}, 2**80, 2**80 + 1, "\ud800"]
+    assert check(*distinct) is Verdict.HOLDS
+    assert check({"a": 1, "b": 2}, {"b": 2, "a": 1}) is Verdict.VIOLATED
+    assert check("", "") is Verdict.VIOLATED
+
+
+def test_set_may_list_an_element_twice() -> None:
+    server = Server("g-set")
+    assert Exchange("g-set", lambda *call: server(*call) and server(*call)).check().verdict is Verdict.HOLDS
+
+
+def test_polls_may_be_stale() -> None:
+    server, staleness = Server("kafka"), cycle([{"msgs": None}] * 3 + [{}])
+    assert Exchange("kafka", lambda *call: server(*call) | next(staleness)).check().verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("workload", [name for name in WORKLOADS if name != "unique-ids"])
+def test_run_without_steps_is_vacuous(workload: str) -> None:
+    check = Exchange(workload, Server(workload), ()).check()
+    assert (check.verdict, check.is_vacuous) == (Verdict.UNDECIDED, True)
+
+
+def test_check_that_gave_up_is_not_vacuous() -> None:
+    check = Exchange("lin-kv", Server("lin-kv")).check(seconds=1e-9)
+    assert (check.verdict, check.is_vacuous) == (Verdict.UNDECIDED, False)
+    assert "time" in check.reason
+
+
+def test_shorter_run_has_the_same_violation() -> None:
+    long, short = (Exchange("g-set", make_unreplicated("g-set"), range(steps)).check() for steps in (20, 1))
+    other = Exchange("g-set", override("g-set", "add", type="error", code=14), range(1)).check()
+    assert long.is_same_violation(short)
+    assert not long.is_same_violation(other)
+
+
+def test_weaker_level_replaces_the_default() -> None:
+    exchange = Exchange("txn-rw-register", make_unreplicated("txn-rw-register"))
+    assert exchange.check("read-committed", "available:total").verdict is Verdict.HOLDS
+
+
+def test_level_names() -> None:
+    factory = find_workload("txn-list-append")
+    assert resolve_levels(factory, ["PL-2, causal-cerone"]) == ("read-committed", "causal")
+    assert resolve_levels(factory, ["available:total"]) == ("strict-serializable", "available:total")
+    with pytest.raises(DscheckError, match="unknown consistency level"):
+        resolve_levels(factory, ["serialisable"])
+    with pytest.raises(DscheckError, match="does not wait"):
+        resolve_levels(find_workload("lin-kv"), ["eventual"])
