@@ -180,6 +180,20 @@ def test_a_reply_to_an_earlier_incarnation_is_lost(server: str) -> None:
     assert [one.fate for one in between(run, server, "n0")] == ["delivered", "down", "delivered"]
 
 
+def test_an_old_unanswered_message_does_not_claim_a_new_reply() -> None:
+    class Caller(Echo):
+        def on_echo(self, message: Json) -> None:
+            super().on_echo(message)
+            self.send("n1", "notice" if len(self.machine.programs) == 1 else "query", msg_id=1)
+
+        def on_query(self, message: Json) -> None:
+            self.reply(message)
+
+    later = CallStep(2 * SECOND, "n0", 1), CallStep(3 * SECOND, "n2", 2)
+    run = FakeHost(Caller).run(CALL, FaultStep(SECOND, "kill", MS, ("n0",)), *later)
+    assert [one.fate for one in between(run, "n1", "n0")] == ["delivered"]
+
+
 def test_a_request_may_be_forwarded_under_its_client_s_name() -> None:
     class Forwarder(Echo):
         def on_echo(self, message: Json) -> None:

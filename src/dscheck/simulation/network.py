@@ -41,6 +41,11 @@ class Packet(NamedTuple):
         self.message.received, self.message.fate = now, self.fate
 
 
+class _Request(NamedTuple):
+    time: int
+    incarnation: int
+
+
 class LinkFault(NamedTuple):
     fault: Fault
     probability: float
@@ -68,8 +73,8 @@ class Network:
         )
         self._limit = settings.message_limit
         self._links: dict[tuple[str, str], Link] = {}
-        self._requests: dict[tuple[str, str, str], list[int]] = {}
-        """For each requester, server and `msg_id`, the incarnations that still await a reply."""
+        self._requests: dict[tuple[str, str, str], list[_Request]] = {}
+        """For each requester, server and `msg_id`, the requests that await a reply, oldest first."""
         self.messages: list[Message] = []
         self.last_late_arrival = 0
         """When the last message that a fault has delayed or duplicated arrives."""
@@ -90,8 +95,8 @@ class Network:
             packet = Packet(number, envelope, message, "delivered", incarnation, None)
             self._events.schedule(now + _MIN_LATENCY, self._deliver, packet)
             return
-        requesters = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
-        requester = requesters.pop(0) if requesters else None
+        requests = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
+        requester = requests.pop(0).incarnation if requests else None
         packet = Packet(number, envelope, message, "delivered", incarnation, requester)
         link = self.get_link(sender, receiver)
         arrival = now + max(_MIN_LATENCY, self._draw_latency(link))
@@ -106,7 +111,10 @@ class Network:
         """Note that a server has read a node's request, since the node reuses its ids after a restart."""
         sender, receiver = packet.message.sender, packet.message.receiver
         key = sender, receiver, str(packet.envelope.body.get("msg_id"))
-        self._requests.setdefault(key, []).append(packet.incarnation)
+        now, requests = self._events.now, self._requests.setdefault(key, [])
+        while requests and requests[0].time < now - SECOND:  # many messages have an id, but get no reply
+            del requests[0]
+        requests.append(_Request(now, packet.incarnation))
 
     def find_busiest(self, nodes: Sequence[str]) -> str:
         """Return the node that sent most messages to the others in the last second; the first if they tie."""
