@@ -7,7 +7,8 @@
 #   histories/       histories as data: formats, columns, statistics
 #   recording/       runs workloads against real systems and records their histories
 #   consistency/     the history checker
-#   checker/         the model checker; it imports nothing from the three above
+#   simulation/      runs node programs in virtual time, under faults
+#   checker/         the model checker; it imports nothing from the four above
 #   trace_validation/  checks logs of implementations against models
 #   models/          the catalogue: one protocol per file, with mutants that must be caught
 #   testing/         tests of Python objects under many schedules, and Hypothesis strategies
@@ -90,6 +91,8 @@ if TYPE_CHECKING:
     from dscheck.histories.history import History
     from dscheck.histories.mappings.fields import fields_of, parse_value
     from dscheck.histories.reading import read
+    from dscheck.simulation.search.result import Simulation
+    from dscheck.simulation.search.simulate import simulate
     from dscheck.specifications.specification import Specification
     from dscheck.trace_validation.follow import follow
     from dscheck.trace_validation.readings import Reading, Start
@@ -115,6 +118,7 @@ __all__ = [
     "Recorder",
     "Result",
     "Return",
+    "Simulation",
     "Specification",
     "Start",
     "Validation",
@@ -164,6 +168,7 @@ __all__ = [
     "respond",
     "retrace",
     "sequentially_consistent",
+    "simulate",
     "sometimes",
     "taken",
     "temporal",
@@ -190,6 +195,8 @@ _MODULE_OF = {
     "Proof": "dscheck.checker.search.proof.proof",
     "replay": "dscheck.checker.traces.replay",
     "retrace": "dscheck.checker.traces.replay",
+    "simulate": "dscheck.simulation.search.simulate",
+    "Simulation": "dscheck.simulation.search.result",
     "follow": "dscheck.trace_validation.follow",
     "Validation": "dscheck.trace_validation.result",
     **dict.fromkeys(("Reading", "Start"), "dscheck.trace_validation.readings"),

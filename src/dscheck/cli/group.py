@@ -39,7 +39,7 @@ _COMMANDS_BY_TASK: Final = {
         "new": "Create a model file from a model of the catalogue.",
         "explore": "Check the properties of a model in all reachable states.",
         "resume": "Resume a search from its checkpoint.",
-        "replay": "Replay a saved counterexample.",
+        "replay": "Replay a saved counterexample or simulated run.",
         "graph": "Render the state graph of a small model.",
         "sweep": "Check models over a range of parameter values.",
         "prove": "Prove the invariants of a model by induction.",
@@ -53,6 +53,9 @@ _COMMANDS_BY_TASK: Final = {
     "Test a real database": {
         "record": "Run a workload against a real system and record its history.",
         "matrix": "Show which anomalies the isolation levels of real databases permit.",
+    },
+    "Test your own distributed program": {
+        "simulate": "Run its nodes under faults in simulated time, and shrink a failure.",
     },
     "Compare an implementation with its model": {
         "follow": "Check that the log of an implementation is a run of a model.",

@@ -99,13 +99,19 @@ class ProcessPool(Pool[Job, Result]):
     """A pool of forked processes. They inherit the function and its data; jobs and results are pickled.
 
     If a process dies, `on_crash(job, exit_status)` is the result of its job, and the other jobs go on.
+    Each process first calls `on_start` with an index below `size` that no other living process has.
     """
 
     def __init__(
-        self, function: Callable[[Job], Result], size: int, on_crash: Callable[[Job, int | None], Result]
+        self,
+        function: Callable[[Job], Result],
+        size: int,
+        on_crash: Callable[[Job, int | None], Result],
+        on_start: Callable[[int], None] = lambda _: None,
     ) -> None:
         super().__init__(function, size)
-        self._on_crash = on_crash
+        self._on_crash, self._on_start = on_crash, on_start
+        self._indices: dict[Connection, int] = {}
         self._processes: dict[Connection, BaseProcess] = {}
         self._running: dict[Connection, Job] = {}
 
@@ -135,7 +141,9 @@ class ProcessPool(Pool[Job, Result]):
         context = multiprocessing.get_context("fork")
         parent_end, child_end = context.Pipe()
         inherited = [parent_end, *self._processes]
-        process = context.Process(target=self._serve, args=(child_end, inherited), daemon=True)
+        taken = {self._indices[connection] for connection in self._processes}
+        index = self._indices[parent_end] = min(set(range(self._size)) - taken)
+        process = context.Process(target=self._serve, args=(child_end, inherited, index), daemon=True)
         # The child inherits this mask, so Ctrl-C reaches only the parent.
         previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
@@ -148,7 +156,7 @@ class ProcessPool(Pool[Job, Result]):
             signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
         return parent_end
 
-    def _serve(self, connection: Connection, inherited: list[Connection]) -> None:
+    def _serve(self, connection: Connection, inherited: list[Connection], index: int) -> None:
         """In the child, run jobs until the parent closes the pipe or dies."""
         parent = multiprocessing.parent_process()
         assert parent is not None
@@ -156,6 +164,7 @@ class ProcessPool(Pool[Job, Result]):
         exit_with_parent(parent.sentinel)
         for other in inherited:
             other.close()
+        self._on_start(index)
         with suppress(EOFError, OSError, KeyboardInterrupt):
             while True:
                 job = connection.recv()

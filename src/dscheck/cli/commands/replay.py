@@ -52,6 +52,7 @@ _STATE_MARGIN: Final = " " * 7
 
 @click.command(cls=SectionedCommand, no_args_is_help=True)
 @click.argument("file", type=click.Path(path_type=Path))
+@click.argument("command", nargs=-1, metavar="[-- COMMAND...]")
 @option(
     "Replay",
     "--model",
@@ -61,6 +62,14 @@ _STATE_MARGIN: Final = " " * 7
 )
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
+@option("Simulated runs", "--workload", metavar="FILE", help="The workload, if its file has moved.")
+@option(
+    "Simulated runs",
+    "--into",
+    type=click.Path(path_type=Path),
+    metavar="DIR",
+    help="New folder for this run and its logs.",
+)
 @_outputs
 @click.pass_context
 def replay(
@@ -70,9 +79,18 @@ def replay(
 
     If the catalogue's model has been corrected since FILE was saved, its revision of that time is used.
 
+    FILE can also be a folder that `dscheck simulate` saved. Its plan is run with the command that is stored
+    there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`.
+
     The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
     not prove the model correct.
     """
+    simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
+    if file.is_dir() or any(simulation_options.values()):
+        output_files = _outputs.pop_files(options, inputs=[file])
+        if model or step or as_test or output_files.keys() - {"html"}:
+            raise click.UsageError("a simulated run takes only --workload, --into, --html and -- COMMAND")
+        ctx.exit(_replay_simulation(file, output_files, simulation_options))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
     saved = RESULT.read(file, {**SAVED_SHAPE, **_ORIGIN_SHAPE}, SAVE_AGAIN_HINT)
@@ -91,6 +109,20 @@ def replay(
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
+
+
+def _replay_simulation(folder: Path, output_files: dict[str, Path], options: dict[str, Any]) -> int:
+    """Replay the folder of a simulated run, and return the exit status."""
+    from dscheck.simulation.search.replay import replay_folder  # lazily: the history checker loads slowly
+
+    if folder.is_file():
+        raise click.UsageError(
+            f"COMMAND, --workload and --into need the folder of a simulated run, not {folder}"
+        )
+    result = replay_folder(folder, lambda text: show([Line("note", text)], err=True), **options)
+    show(result.lines(), err=_outputs.uses_stdout(output_files))
+    _outputs.write(result, output_files)
+    return result.exit_code
 
 
 def _print_test(saved: dict[str, Any], outcome: Replay, revision: int | None) -> None:

@@ -16,6 +16,7 @@ from dscheck.common.stored import (
     MUTATION,
     PROOF,
     RESULT,
+    SIMULATION,
     STATISTICS,
     SWEEP,
     VALIDATION,
@@ -48,6 +49,9 @@ _TRACES: Final = {
     "mermaid": rb"sequenceDiagram\s+participant n0 as ",
     "dot": b"digraph trace" + _DOT_NODES,
 }
+_SIMULATION_TITLE: Final = rb".{0,80}<title>(run \d+ |no violation in |the simulation )"
+_SIMULATION_PAGE: Final = b"(?=%b)" % _SIMULATION_TITLE + _page(b":root { --wr:")
+"""It has the style sheet of `verify`."""
 _JUNIT: Final = rb'<\?xml [^<]*<testsuite name="dscheck '
 
 # As releases up to 0.2.0 wrote them.
@@ -74,7 +78,8 @@ _REPORTS: Final = {
     "mutate": {"json": _json(MUTATION), "html": _page(b".survived {")},
     "prove": {"json": _json(PROOF), "html": _TRACES["html"]},
     "record": {"junit": _JUNIT},
-    "replay": _TRACES,
+    "replay": {**_TRACES, "html": _TRACES["html"] + b"|" + _SIMULATION_PAGE},
+    "simulate": {"json": _json(SIMULATION), "html": _SIMULATION_PAGE, "junit": _JUNIT},
     "stats": {
         "json": _json(STATISTICS) + b"|" + _STATS_WITHOUT_SCHEMA,
         "html": _page(b":root { --grid:"),

@@ -1,0 +1,108 @@
+"""The `simulate` command."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+import click
+
+from dscheck.cli.options.common import request_options
+from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.output.console import show
+from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
+from dscheck.cli.output.progress import progress_line, progress_option
+from dscheck.common.formatting import format_duration, plural
+from dscheck.common.options import OptionError
+from dscheck.simulation.search.folder import save_run
+from dscheck.simulation.search.request import SimulationRequest
+from dscheck.simulation.search.simulate import simulate as simulate_program
+
+_outputs: Final = Outputs(
+    Output("html", "Write an HTML page with a sequence diagram.", HTML),
+    Output("json", "Write the full result as JSON.", JSON),
+    Output("junit", "Write a JUnit XML report.", "dscheck.simulation.search.result:render_junit"),
+)
+
+
+def _parse_milliseconds(text: str) -> float:
+    try:
+        return float(text.removesuffix("ms"))
+    except ValueError:
+        raise click.BadParameter(f"{text!r} is not valid; use milliseconds, such as 100 or 0.5ms") from None
+
+
+def _parse_variable(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not (name and equals):
+        raise click.BadParameter(f"{text!r} is not valid; use NAME=VALUE")
+    return name, value
+
+
+@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.argument("workload")
+@click.argument("command", nargs=-1, metavar="-- COMMAND...")
+@request_options(
+    SimulationRequest,
+    latency={"type": _parse_milliseconds},
+    rate={"type": float, "show_default": True},
+    faults={"show_default": False},
+)
+@option(
+    "Nodes",
+    "--env",
+    type=_parse_variable,
+    metavar="NAME=VALUE",
+    multiple=True,
+    help="Environment variable for the nodes, which inherit only a few; repeatable.",
+)
+@option(
+    "Output",
+    "--into",
+    type=click.Path(path_type=Path),
+    metavar="DIR",
+    help="New folder for the failure, or for one run of a pass.  [default: WORKLOAD-RUN; none for a pass]",
+)
+@_outputs
+@progress_option
+@click.pass_context
+def simulate(
+    ctx: click.Context, /, workload: str, command: tuple[str, ...], progress: bool | None, **options: Any
+) -> None:
+    """Run the node program COMMAND under faults in simulated time, and shrink the first run that fails.
+
+    The program can be in any language, and speaks Maelstrom's protocol on its standard streams. WORKLOAD is
+    echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-list-append, txn-rw-register,
+    kafka, or a file such as ./mine.py.
+
+    \b
+    For example:
+      dscheck simulate lin-kv --fault partition --fault power -- ./node
+      dscheck replay lin-kv-17
+    """
+    if not command:
+        raise click.UsageError(
+            "name a workload and the node's command, as in dscheck simulate echo -- ./node"
+        )
+    files = _outputs.pop_files(options, inputs=map(Path, filter(os.path.isfile, command)))
+    options["env"] = dict(options["env"])
+    try:
+        with progress_line(progress, _format_progress) as on_progress:
+            result = simulate_program(workload, command, progress=on_progress, **options)
+    except OptionError as error:
+        raise click.UsageError(str(error)) from None
+    needs_logs = result.failure or not (result or result.stop)
+    if needs_logs and options["into"] is None:
+        result = save_run(result)
+    show(result.lines(), err=_outputs.uses_stdout(files))
+    _outputs.write(result, files)
+    ctx.exit(result.exit_code)
+
+
+def _format_progress(counters: Mapping[str, float]) -> str:
+    parts = [plural(int(counters["runs"]), "run")]
+    if "steps" in counters:
+        parts.append(f"shrinking a failure: {plural(int(counters['steps']), 'step')}")
+    return "  ".join([*parts, format_duration(counters["seconds"])])

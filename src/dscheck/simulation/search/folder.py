@@ -1,0 +1,130 @@
+"""The folder of a simulated run: its plan, history, messages, logs and page."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Final, NamedTuple, TypeVar
+
+from dscheck.common.account import Account
+from dscheck.common.errors import DscheckError
+from dscheck.common.files import check_writable, create_folder
+from dscheck.common.stored import PLAN, StoredFileError
+from dscheck.simulation.machines.program import Program
+from dscheck.simulation.plan import Plan, Settings
+from dscheck.simulation.search.result import Simulation, describe_steps
+from dscheck.simulation.search.trial import Setup, Trial, check_process_arguments
+from dscheck.simulation.topologies import TOPOLOGIES
+from dscheck.simulation.trace import Message
+from dscheck.simulation.workloads import WorkloadFactory
+
+_Result = TypeVar("_Result", bound=Simulation)
+
+PLAN_FILE: Final = "plan.json"
+_FIX: Final = "correct it, or simulate again"
+_SHAPE: Final = {
+    "schema": str,
+    "workload": str,
+    "command": [str],
+    "environment": {"*": str},
+    "variables": {"*": str},
+    "consistency": [str],
+    "time": {"virtual", "real"},
+    "settings": {"topology": set(TOPOLOGIES)},
+    "plan": dict,
+    "anomalies": [str],
+    "digest": str,
+}
+
+
+class SavedRun(NamedTuple):
+    setup: Setup
+    plan: Plan
+    anomalies: Sequence[str]
+    digest: str
+
+
+def check_new_folder(path: Path) -> None:
+    """Raise DscheckError unless the folder can be created. Call this before a long search."""
+    if os.path.lexists(path):
+        raise DscheckError(f"{path} already exists: name a new folder")
+    try:
+        check_writable(next(one for one in (path, *path.parents) if one.parent.exists()))
+    except OSError as error:
+        raise DscheckError(f"cannot write to {path}: {error.strerror}") from error
+
+
+def save_run(result: _Result, path: Path | None = None) -> _Result:
+    """Write the run that a result shows to a new folder, by default WORKLOAD-SEED, numbered if it exists.
+
+    Return the result with its folder, or with a warning: a full disk must not lose the finding.
+    """
+    if (trial := result._example) is None:
+        return result
+    setup = replace(result._setup, real_time=bool(result.real_time_reason))
+    path = path or Path(f"{setup.workload.name}-{trial.run.plan.seed}")
+    try:
+        with create_folder(path, numbered=os.path.lexists(path)) as folder:
+            _write_run(folder, setup, trial)
+            saved = replace(result, folder=folder)
+            (folder / "page.html").write_text(saved.to_html(), "utf-8")
+    except (OSError, DscheckError) as error:
+        return replace(
+            result, account=result.account + Account(warnings=(f"the run was not saved: {error}",))
+        )
+    return saved
+
+
+def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
+    run = trial.run
+    stored = {
+        **PLAN.header(),
+        "workload": setup.workload.source,
+        "command": setup.program.command,
+        "environment": setup.program.environment,
+        "variables": setup.variables,
+        "consistency": setup.consistency,
+        "time": "real" if setup.real_time else "virtual",
+        "settings": setup.settings.to_json(),
+        "plan": {**run.plan.to_json(), "steps": describe_steps(run)},
+        "anomalies": sorted(trial.check.signature),
+        "digest": run.digest,
+    }
+    (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
+    (folder / "history.jsonl").write_bytes(run.history)
+    with (folder / "messages.jsonl").open("wb") as file:
+        file.writelines(map(_format_message, run.messages))
+    for node, log in run.logs.items():
+        (folder / f"{node}.log").write_bytes(log)
+
+
+def _format_message(message: Message) -> bytes:
+    fields = {name: getattr(message, name) for name in ("sent", "received", "fate", "sender")}
+    return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], message.line.strip())
+
+
+def read_run(folder: Path) -> SavedRun:
+    """Read a folder's plan, without running any code. Raises StoredFileError."""
+    file = folder / PLAN_FILE
+    if not file.is_file():
+        raise StoredFileError(f"{folder} has no {PLAN_FILE}: name a folder that `dscheck simulate` saved")
+    stored = PLAN.read(file, _SHAPE, _FIX)
+    try:
+        settings, plan = Settings.from_json(stored["settings"]), Plan.from_json(stored["plan"])
+        plan.validate(settings)
+        check_process_arguments(stored["command"], stored["environment"])
+        check_process_arguments([stored["workload"]], stored["variables"])
+    except DscheckError as error:
+        raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
+    setup = Setup(
+        program=Program(tuple(stored["command"]), stored["environment"]),
+        variables=stored["variables"],
+        workload=WorkloadFactory(stored["workload"]),
+        settings=settings,
+        consistency=tuple(stored["consistency"]),
+        real_time=stored["time"] == "real",
+    )
+    return SavedRun(setup, plan, stored["anomalies"], stored["digest"])

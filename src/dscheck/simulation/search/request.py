@@ -1,0 +1,144 @@
+"""The options of `simulate`."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated, Final, get_args
+
+from dscheck.common.account import check_strictness
+from dscheck.common.cluster import Cluster
+from dscheck.common.options import (
+    ALLOW_VACUOUS,
+    CLUSTER,
+    STRICT,
+    TIME,
+    WORKERS,
+    Option,
+    OptionError,
+    from_arguments,
+    require_positive,
+)
+from dscheck.common.spelling import suggest
+from dscheck.simulation.plan import FAULTS, MAX_NODES, MILLISECOND, SECOND, Distribution, Settings
+from dscheck.simulation.topologies import TOPOLOGIES
+
+DEFAULTS: Final = Settings()
+DEFAULT_RUNS: Final = 100
+
+_NODES: Final = Option("Nodes", "integer", "Number of nodes.", maximum=MAX_NODES)
+_REAL_TIME: Final = Option(
+    "Nodes", "flag", "Run without the supervisor, in real time. Such runs do not repeat."
+)
+_FAULTS: Final = Option(
+    "Faults and network",
+    "choice",
+    f"Fault to inject; repeatable. Each run draws its own mix of them. One of: {', '.join(FAULTS)}.",
+    flags=("--fault",),
+    choices=FAULTS,
+    metavar="FAULT",
+    is_repeatable=True,
+)
+_LATENCY: Final = Option(
+    "Faults and network",
+    "text",
+    "Mean latency between nodes, in milliseconds.  [default: drawn for each run]",
+    metavar="MS",
+)
+_DISTRIBUTION: Final = Option(
+    "Faults and network",
+    "choice",
+    "Distribution of the latency.  [default: constant, if --latency is given]",
+    flags=("--latency-distribution", "--latency-dist"),
+    choices=get_args(Distribution),
+)
+_TOPOLOGY: Final = Option(
+    "Faults and network", "choice", "The neighbours that `broadcast` suggests.", choices=tuple(TOPOLOGIES)
+)
+_SECONDS: Final = Option(
+    "Runs", "duration", "Simulated time of a run, before its recovery.", flags=("--for",)
+)
+_RATE: Final = Option("Runs", "text", "Total calls per simulated second.", metavar="N")
+_SETTLE: Final = Option("Runs", "duration", "Simulated time for replicas to converge before the final reads.")
+_RUNS: Final = Option(
+    "Runs", "integer", f"Number of runs.  [default: {DEFAULT_RUNS}; 1 in real time; no limit with --time]"
+)
+_SEED: Final = Option("Runs", "integer", "Number of the first run. A run's number is its seed.", minimum=0)
+_CONSISTENCY: Final = Option(
+    "Checks",
+    "text",
+    "Level to check; repeatable.  [default: the workload's]",
+    metavar="LEVEL",
+    is_repeatable=True,
+)
+_TIME: Final = TIME._replace(
+    help="Limit on real time, such as 90s or 5m. Reaching it before --runs makes the verdict undecided."
+)
+_SHRINK: Final = Option("Limits", "integer", "Most runs for shrinking a failure; 0 turns it off.", minimum=0)
+_REPLY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time that a client waits for a reply.")
+_INIT_TIMEOUT: Final = Option("Limits", "duration", "Simulated time for a node to reply to `init`.")
+_RECOVERY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time to work again after the last fault.")
+_MAX_MESSAGES: Final = Option("Limits", "integer", "Most messages in a run.  [default: depends on its size]")
+_MAX_OUTPUT: Final = Option(
+    "Limits", "size", "Most output of all nodes in a run.  [default: depends on its size]"
+)
+_WORKERS: Final = WORKERS._replace(help="Number of parallel runs.  [default: one per core]")
+
+
+@dataclass(frozen=True, kw_only=True)
+class SimulationRequest:
+    """Times are in seconds, and the latency in milliseconds. Invalid values raise OptionError."""
+
+    nodes: Annotated[int, _NODES] = DEFAULTS.nodes
+    real_time: Annotated[bool, _REAL_TIME] = False
+    faults: Annotated[Sequence[str], _FAULTS] = ()
+    latency: Annotated[float | None, _LATENCY] = None
+    latency_distribution: Annotated[Distribution | None, _DISTRIBUTION] = None
+    topology: Annotated[str, _TOPOLOGY] = DEFAULTS.topology
+    seconds: Annotated[float, _SECONDS] = DEFAULTS.duration / SECOND
+    rate: Annotated[float, _RATE] = DEFAULTS.rate
+    settle: Annotated[float, _SETTLE] = DEFAULTS.settle / SECOND
+    runs: Annotated[int | None, _RUNS] = None
+    seed: Annotated[int, _SEED] = 0
+    consistency: Annotated[Sequence[str], _CONSISTENCY] = ()
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
+    strict: Annotated[bool, STRICT] = False
+    time: Annotated[float | None, _TIME] = None
+    shrink: Annotated[int, _SHRINK] = 200
+    reply_timeout: Annotated[float, _REPLY_TIMEOUT] = DEFAULTS.reply_timeout / SECOND
+    init_timeout: Annotated[float, _INIT_TIMEOUT] = DEFAULTS.init_timeout / SECOND
+    recovery_timeout: Annotated[float, _RECOVERY_TIMEOUT] = DEFAULTS.recovery_timeout / SECOND
+    max_messages: Annotated[int | None, _MAX_MESSAGES] = None
+    max_output: Annotated[int | None, _MAX_OUTPUT] = None
+    workers: Annotated[int | None, _WORKERS] = None
+    cluster: Annotated[str | Cluster | None, CLUSTER] = None
+
+    def __post_init__(self) -> None:
+        require_positive(self, "runs", "time", "workers", "seconds")
+        check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)
+        for name in ("seed", "shrink"):
+            if not isinstance(value := getattr(self, name), int) or value < 0:
+                raise OptionError(f"{name}={value!r}: write an integer, 0 or more")
+        for name in ("faults", "consistency"):
+            if isinstance(value := getattr(self, name), str):
+                raise OptionError(f"{name}={value!r}: write a list, as in [{value!r}]")
+        if self.topology not in TOPOLOGIES:
+            raise OptionError(f"there is no topology {self.topology!r}. {suggest(self.topology, TOPOLOGIES)}")
+
+    def build_settings(self) -> Settings:
+        timeouts = ("settle", "reply_timeout", "init_timeout", "recovery_timeout")
+        return from_arguments(
+            Settings,
+            vars(self),
+            faults=tuple(sorted(set(self.faults))),
+            duration=self._to_nanoseconds("seconds"),
+            latency=None if self.latency is None else self._to_nanoseconds("latency", MILLISECOND),
+            **{name: self._to_nanoseconds(name) for name in timeouts},
+        )
+
+    def _to_nanoseconds(self, name: str, unit: int = SECOND) -> int:
+        value = getattr(self, name)
+        if not isinstance(value, int | float) or not 0 <= value * unit < math.inf:
+            raise OptionError(f"{name}={value!r}: write a finite number, 0 or more")
+        return round(value * unit)

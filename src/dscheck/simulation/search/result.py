@@ -1,0 +1,313 @@
+"""The result of `simulate`, and its report."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.common.account import Account
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import format_duration, format_size, join_with_and, plural, shorten
+from dscheck.common.limits import STOP_REASONS
+from dscheck.common.option_names import format_option
+from dscheck.common.outcome import Outcome
+from dscheck.common.report.tree import (
+    Block,
+    Check,
+    Fact,
+    Facts,
+    Figure,
+    Paragraph,
+    Preformatted,
+    Report,
+    Row,
+    Section,
+    Table,
+)
+from dscheck.common.stored import SIMULATION
+from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.verification import Verification
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.plan import SECOND, FaultStep, Plan
+from dscheck.simulation.search.statistics import Statistics
+from dscheck.simulation.search.tally import Tally
+from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, quote_log
+from dscheck.simulation.trace import Run
+
+_SHOWN_STEPS: Final = 30
+_REPEAT_PHRASES: Final = {
+    True: "it repeats exactly",
+    False: "it does not repeat exactly",
+    None: "it was not run again",
+}
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class FailedRun:
+    """The first run that failed, after shrinking."""
+
+    run: Run
+    phrase: str
+    """What is wrong with it, such as "is not linearizable"."""
+    verification: Verification | None
+    """The check of its history; None if a node failed before the first call."""
+    original_steps: int
+    needed_faults: tuple[str, ...] = ()
+    """The kinds of fault without which its plan was run, and passed."""
+    repeats: bool | None = None
+    """Whether a second run was identical; None if there was none."""
+    is_shrunk: bool = False
+    """Whether shrinking ran to its end."""
+
+    @property
+    def plan(self) -> Plan:
+        return self.run.plan
+
+    @property
+    def seed(self) -> int:
+        return self.plan.seed
+
+    def to_json(self) -> dict[str, Any]:
+        return {
+            "seed": self.seed,
+            "phrase": self.phrase,
+            "steps": describe_steps(self.run),
+            "original_steps": self.original_steps,
+            "is_shrunk": self.is_shrunk,
+            "needed_faults": list(self.needed_faults),
+            "repeats": self.repeats,
+            "node_failure": self.run.failure._asdict() if self.run.failure else None,
+            "verification": None if self.verification is None else self.verification.to_json(),
+        }
+
+
+def qualify_failure(phrase: str) -> str:
+    return f"is undecided: it {phrase}, but the simulation may be the cause"
+
+
+def describe_steps(run: Run) -> list[dict[str, Any]]:
+    """Return the steps as JSON, each with a description for readers."""
+    pairs = zip(run.plan.steps, run.step_descriptions, strict=True)
+    return [{**step.to_json(), "description": description} for step, description in pairs]
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class Simulation(Outcome):
+    """The outcome of `simulate`. It is true if there was no violation, and the runs tested something."""
+
+    runs: int
+    """The number of runs that passed."""
+    failure: FailedRun | None
+    """The lowest run that failed: its `seed`, shrunk `plan`, `needed_faults` and `verification`."""
+    undecided: Mapping[int, str]
+    """By seed, why a run neither passed nor failed: it reached a limit, or did not recover."""
+    repeated: int
+    """The number of seeds in the sample that was run twice."""
+    differing: tuple[int, ...]
+    """Those of them that did not repeat exactly."""
+    real_time_reason: str
+    """Why the runs were in real time; empty if time was simulated."""
+    account: Account
+    caveats: Caveats
+    statistics: Statistics
+    simulated_seconds: float
+    """Summed over the seeds, without second runs and shrinking."""
+    seconds: float
+    stop: str = ""
+    """`time` or `interrupted`, if that ended the work early."""
+    folder: Path | None = None
+    """Where a run was saved."""
+    _setup: Setup
+    _example: Trial | None
+    """The run that the page and the folder show."""
+
+    @property
+    def verdict(self) -> Verdict:
+        """Violated if a run failed, unless the simulation itself may have caused that."""
+        if self.failure:
+            return Verdict.UNDECIDED if self.account.doubts else Verdict.VIOLATED
+        return self.account.verdict(complete=self.runs > 0 and not self.stop)
+
+    def sentence(self) -> str:
+        if failure := self.failure:
+            if self.verdict is Verdict.UNDECIDED:
+                return f"run {failure.seed} {qualify_failure(failure.phrase)}"
+            size = plural(failure.original_steps, "step")
+            if len(failure.plan.steps) < failure.original_steps:
+                size += f" shrunk to {len(failure.plan.steps):,}"
+            repeats = (
+                "runs in real time do not repeat"
+                if self.real_time_reason
+                else _REPEAT_PHRASES[failure.repeats]
+            )
+            return f"run {failure.seed} {failure.phrase}; {size}, and {repeats}"
+        passed = f"no violation in {plural(self.runs, 'run')}"
+        if self.verdict is Verdict.HOLDS:
+            return f"{passed}; {len(self.undecided):,} more undecided" if self.undecided else passed
+        if self.stop:
+            return f"the simulation is undecided: {STOP_REASONS[self.stop]}, with {passed}"
+        reason = (
+            self.account.obstacle if self.runs or not self.undecided else next(iter(self.undecided.values()))
+        )
+        return f"the simulation is undecided: {reason}"
+
+    def report(self) -> Report:
+        blocks = [*self._explain_failure(), Facts(list(self._list_facts())), Figure(self._draw_example)]
+        return Report(self.sentence(), self.verdict, blocks)
+
+    def _explain_failure(self) -> Iterator[Block]:
+        if self.failure is None:
+            return
+        run = self.failure.run
+        yield _tabulate_steps(run)
+        if run.failure:
+            yield Paragraph(run.failure.text, "bad")
+            yield Preformatted([Line("note", f"  {line}") for line in quote_log(run, run.failure.node)])
+        elif self.failure.verification is not None:
+            yield self.failure.verification.report().blocks[0]  # the anomalies
+
+    def _list_facts(self) -> Iterator[Fact]:
+        yield from self._list_faults()
+        yield from (Fact(title, text, "note") for title, text in self.account.rows())
+        yield from self.statistics.list_facts()
+        settings = self._setup.settings
+        limits = (
+            f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
+        )
+        yield Fact("limits", f"for each run, {limits}, and {CHECK_SECONDS:g} s to check it", "note")
+        time = f"{format_duration(self.simulated_seconds)} simulated in {format_duration(self.seconds)}"
+        if self.real_time_reason:
+            time = f"{format_duration(self.seconds)} in real time, so runs do not repeat"
+        yield Fact("time", time, "note")
+        if self.failure:  # such a doubt cannot be accepted
+            yield from (Fact("doubt", str(doubt), "warning") for doubt in self.account.doubts)
+        else:
+            yield from (Fact(title, text, "warning") for title, text in self.account.doubt_rows())
+        if not self.account.strict:  # otherwise the warnings are among the doubts
+            yield from map(Fact.warning, self.account.warnings)
+        yield from self._list_next_steps()
+
+    def _list_faults(self) -> Iterator[Fact]:
+        if self.failure is None:
+            return
+        needed = self.failure.needed_faults
+        kinds = {step.kind for step in self.failure.plan.steps if isinstance(step, FaultStep)}
+        if not kinds:
+            yield Fact("needs", "no fault")
+        if needed:
+            which = "it" if len(needed) == 1 else "any one of them"
+            yield Fact("needs", f"{join_with_and(needed)}: without {which}, these steps pass")
+        if others := sorted(kinds.difference(needed)):
+            yield Fact("may need", join_with_and(others))
+
+    def _list_next_steps(self) -> Iterator[Fact]:
+        if self.undecided and (self.failure or not self.folder):
+            options = f"--seed {min(self.undecided)} --runs 1"
+            yield Fact("undecided", f"to save such a run for a replay, repeat the command with {options}")
+        if self.folder and self._example:
+            yield Fact(
+                "saved", f"run {self._example.run.plan.seed} with its logs; see {self.folder / 'page.html'}"
+            )
+            yield Fact("replay", f"dscheck replay {shlex.quote(str(self.folder))}")
+        elif self._example and not self and not self.stop:
+            yield Fact(
+                "logs", f"to save the run with its logs, use {format_option('into', 'FOLDER')}", "note"
+            )
+
+    def _draw_example(self) -> str:
+        from dscheck.common.report.html import render_block  # seldom needed
+        from dscheck.simulation.diagram import draw_sequence_diagram
+
+        if (trial := self._example) is None:
+            return ""
+        diagram = Figure(lambda: draw_sequence_diagram(trial.run, trial.check.verification))
+        return render_block(Section(f"Sequence diagram of run {trial.run.plan.seed}", [diagram]))
+
+    def to_html(self) -> str:
+        from dscheck.common.report.html import render_page  # seldom needed
+
+        return render_page(self.report(), "dscheck.consistency.reports")
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the result as plain data for `json.dump`; see docs/reference/simulation.md."""
+        return {
+            **SIMULATION.header(self.verdict, self.account.warnings),
+            "sentence": self.sentence(),
+            "workload": self._setup.workload.name,
+            "command": list(self._setup.program.command),
+            "consistency": list(self._setup.consistency),
+            "settings": self._setup.settings.to_json(),
+            "runs": self.runs,
+            "failure": self.failure.to_json() if self.failure else None,
+            "undecided": [{"seed": seed, "reason": reason} for seed, reason in self.undecided.items()],
+            "repeated": self.repeated,
+            "differing": list(self.differing),
+            "real_time_reason": self.real_time_reason or None,
+            "stop": self.stop or None,
+            "account": self.account.to_json(),
+            "caveats": {
+                "system_calls": sorted(self.caveats.system_calls),
+                "syncs": sorted(self.caveats.syncs),
+                "outside_files": sorted(self.caveats.outside_files),
+                "was_preempted": self.caveats.was_preempted,
+            },
+            **self.statistics.to_json(),
+            "folder": str(self.folder) if self.folder else None,
+            "simulated_seconds": round(self.simulated_seconds, 3),
+            "seconds": round(self.seconds, 3),
+        }
+
+
+def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: float) -> Simulation:
+    account, failure = tally.build_account(runner), None
+    if example and example.has_failed:
+        run, check = example.run, example.check
+        failure = FailedRun(
+            run=run, phrase=check.phrase, verification=check.verification, original_steps=len(run.plan.steps)
+        )
+        account = replace(account, untested=(example.excuse,) if example.excuse else (), allow_vacuous=False)
+    elif tally.has_failure:
+        raise DscheckError("two checks of the same history disagree: a specification must be deterministic")
+    return Simulation(
+        runs=tally.passed,
+        failure=failure,
+        undecided={seed: doubt.reason for seed, doubt in tally.undecided.items()},
+        repeated=tally.repeated,
+        differing=tuple(tally.differing),
+        real_time_reason=runner.real_time_reason,
+        account=account,
+        caveats=tally.caveats,
+        statistics=tally.statistics,
+        simulated_seconds=tally.simulated_time / SECOND,
+        seconds=seconds,
+        _setup=runner.setup,
+        _example=example,
+    )
+
+
+def _tabulate_steps(run: Run) -> Table:
+    """Return the steps, with times on the clock of the history and the diagram."""
+    rows = [
+        Row(
+            [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)],
+            "warning" if isinstance(step, FaultStep) else "plain",
+        )
+        for step, description in zip(run.plan.steps[:_SHOWN_STEPS], run.step_descriptions, strict=False)
+    ]
+    if hidden := len(run.plan.steps) - len(rows):
+        rows.append(Row(["", f"and {plural(hidden, 'more step')}"], "note"))
+    return Table((), rows, right_aligned=[0])
+
+
+def render_junit(simulation: Simulation) -> str:
+    """Return a suite with one test case."""
+    from dscheck.common.report.junit import render_suite  # seldom needed
+
+    kind = "failure" if simulation.verdict is Verdict.VIOLATED else "error"
+    problem = None if simulation else (kind, simulation.sentence())
+    check = Check("no violation", problem, list(simulation._list_facts()))
+    return render_suite(simulation.report(), [check], simulation._setup.workload.name, simulation.seconds)

@@ -1,0 +1,178 @@
+"""Shrinks the plan of a failure, and tests which faults it needs and whether it repeats.
+
+Failure is not monotone: a plan may pass although a part of it fails. So nothing is inferred. A candidate
+replaces the best plan only after its own run has shown the same anomaly.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.limits import Budget
+from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, CallStep, FaultStep, Plan, Step
+from dscheck.simulation.search.trial import Trial
+
+_SHORT_FAULT: Final = 20 * MILLISECOND
+
+
+class _ExhaustedError(Exception):
+    """The runs or the time for shrinking are used up."""
+
+
+class Shrinker:
+    """Its attributes are valid at any moment, so an interrupt loses nothing."""
+
+    def __init__(self, failure: Trial, attempt: Callable[[Plan], Trial], budget: Budget) -> None:
+        self.original = self.best = failure
+        self.is_finished = False
+        """Whether no candidate is left."""
+        self._attempt, self._budget = attempt, budget
+        self._runs_left = 0
+        self._run_seconds = 0.0
+        self._rejected: dict[tuple[Step, ...], bool] = {}
+        """For each candidate that did not show the anomaly, whether it passed."""
+        self._repeats: dict[Plan, bool] = {}
+
+    @property
+    def repeats(self) -> bool | None:
+        """Whether a second run of the best plan was identical; None if there was none."""
+        return self._repeats.get(self.best.run.plan)
+
+    @property
+    def has_differed(self) -> bool:
+        return False in self._repeats.values()
+
+    @property
+    def is_out_of_time(self) -> bool:
+        """Whether the remaining time is needed for the second run of the best plan."""
+        left = self._budget.seconds_left
+        return left is not None and left <= 3 * self._run_seconds
+
+    @property
+    def needed_faults(self) -> tuple[str, ...]:
+        """The kinds of fault without which the best plan was run, and passed."""
+        if self.has_differed:  # it may have passed by chance
+            return ()
+        return tuple(kind for kind in self._list_kinds() if self._rejected.get(self._without_kind(kind)))
+
+    def run(self, max_runs: int) -> None:
+        """Try at most `max_runs` candidates. The first and the last plan are also run a second time."""
+        self._repeat()
+        reserve = min(len(self._list_kinds()), max_runs // 2)
+        self.is_finished = self._spend(max_runs - reserve, self._shrink)
+        self._spend(reserve, self._remove_kinds)
+        self._repeat()
+
+    @property
+    def _steps(self) -> tuple[Step, ...]:
+        return self.best.run.plan.steps
+
+    def _repeat(self) -> None:
+        run = self.best.run
+        if run.plan not in self._repeats:
+            again = self._attempt(run.plan)
+            self._repeats[run.plan] = again.has_failed and again.run.digest == run.digest
+
+    def _spend(self, runs: int, phase: Callable[[], None]) -> bool:
+        """Give a phase some more runs, and return whether it finished."""
+        self._runs_left += runs
+        try:
+            phase()
+        except _ExhaustedError:
+            return False
+        return True
+
+    def _try(self, candidate: Iterable[Step]) -> bool:
+        """Return whether these steps are new and show the anomaly; if so, they become the best plan."""
+        steps = tuple(candidate)
+        if steps == self._steps or steps in self._rejected:
+            return False
+        if not self._runs_left or self.is_out_of_time:
+            raise _ExhaustedError
+        self._runs_left -= 1
+        start = self._budget.elapsed()
+        trial = self._attempt(replace(self.best.run.plan, steps=steps))
+        self._run_seconds = self._budget.elapsed() - start
+        is_less_certain = trial.excuse and not self.best.excuse
+        if trial.has_failed and self.original.check.is_same_violation(trial.check) and not is_less_certain:
+            self.best = trial
+            return True
+        self._rejected[steps] = trial.status in ("passed", "vacuous")
+        return False
+
+    def _shrink(self) -> None:
+        self._truncate()
+        previous = None
+        while self.best is not previous:
+            previous = self.best
+            self._keep_witness()
+            self._remove_kinds()
+            self._remove_chunks(FaultStep)
+            self._remove_chunks(CallStep)
+            self._simplify_faults()
+
+    def _truncate(self) -> None:
+        """Find a short prefix that fails, by bisection."""
+        passing = -1
+        while passing + 1 < len(self._steps):
+            middle = (passing + len(self._steps)) // 2
+            if not self._try(self._steps[:middle]):
+                passing = middle
+
+    def _keep_witness(self) -> None:
+        """Try to keep only the calls of the checker's witness, or else those on its keys."""
+        verification, start = self.best.check.verification, self.best.run.start_time
+        if verification is None:
+            return
+        history = verification.history
+        anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
+        if anomalies and (witness := list(anomalies[0].witness.operations)):
+            for rows in (witness, np.isin(history.key, history.key[witness])):
+                times = set((history.invoked[rows] - start).tolist())
+                self._try(step for step in self._steps if isinstance(step, FaultStep) or step.time in times)
+
+    def _list_kinds(self) -> list[str]:
+        return sorted({step.kind for step in self._steps if isinstance(step, FaultStep)})
+
+    def _without_kind(self, kind: str) -> tuple[Step, ...]:
+        return tuple(step for step in self._steps if isinstance(step, CallStep) or step.kind != kind)
+
+    def _remove_kinds(self) -> None:
+        self._try(step for step in self._steps if isinstance(step, CallStep))
+        for kind in self._list_kinds():
+            self._try(self._without_kind(kind))
+
+    def _remove_chunks(self, step_type: type[Step]) -> None:
+        """Remove ever smaller chunks of the calls or the faults, as in delta debugging."""
+        size = len(self._steps) + 1
+        while size > 1 and (steps := [step for step in self._steps if isinstance(step, step_type)]):
+            size = (min(size, len(steps)) + 1) // 2
+            for start in range(0, len(steps), size):
+                chunk = set(steps[start : start + size])
+                self._try(step for step in self._steps if step not in chunk)
+
+    def _simplify_faults(self) -> None:
+        for index in range(len(self._steps)):
+            before, after = self._steps[:index], self._steps[index + 1 :]
+            while any(self._try((*before, step, *after)) for step in _list_simpler(self._steps[index])):
+                pass
+
+
+def _list_simpler(step: Step) -> Iterator[FaultStep]:
+    """Yield milder forms of a fault: no loss of data, fewer targets, no trigger, a shorter time."""
+    if isinstance(step, CallStep):
+        return
+    if step.kind == "power":
+        yield replace(step, fault=step.fault.replace("power", "kill"))
+    if step.kind in (*NODE_FAULTS, "partition") and len(step.nodes) > 1:
+        yield from (replace(step, fault=step.kind, nodes=(node,)) for node in step.nodes)
+    if step.trigger != "time":
+        yield replace(step, trigger="time")
+    if step.duration > _SHORT_FAULT:
+        yield replace(step, duration=_SHORT_FAULT)
+    if step.duration > 4 * _SHORT_FAULT:
+        yield replace(step, duration=step.duration // 4)

@@ -1,0 +1,232 @@
+"""The entry point of simulation: search the seeds, shrink the first failure, and save it."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from dscheck.common.account import Account
+from dscheck.common.cluster import Cluster, connected
+from dscheck.common.errors import DscheckError
+from dscheck.common.interrupts import interruptible
+from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress, enforce_limits
+from dscheck.common.option_names import format_option
+from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.resources import default_workers
+from dscheck.recording.workloads.workload import Workload
+from dscheck.simulation.checking import resolve_levels
+from dscheck.simulation.machines.program import Program
+from dscheck.simulation.plan import Distribution, Plan
+from dscheck.simulation.search.cluster import run_on_cluster
+from dscheck.simulation.search.folder import check_new_folder, save_run
+from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
+from dscheck.simulation.search.result import Simulation, build_result
+from dscheck.simulation.search.seeds import run_locally, search_seeds
+from dscheck.simulation.search.shrinking import Shrinker
+from dscheck.simulation.search.tally import Tally
+from dscheck.simulation.search.trial import (
+    Runner,
+    Setup,
+    Trial,
+    check_process_arguments,
+    open_runner,
+    require_start,
+)
+from dscheck.simulation.workloads import find_workload
+
+
+@interruptible
+def simulate(
+    workload: str | type[Workload],
+    command: Sequence[str | os.PathLike[str]],
+    *,
+    nodes: int = SimulationRequest.nodes,
+    env: Mapping[str, str] | None = None,
+    real_time: bool = False,
+    faults: Sequence[str] = (),
+    latency: float | None = None,
+    latency_distribution: Distribution | None = None,
+    topology: str = SimulationRequest.topology,
+    seconds: float = SimulationRequest.seconds,
+    rate: float = SimulationRequest.rate,
+    settle: float = SimulationRequest.settle,
+    runs: int | None = None,
+    seed: int = 0,
+    consistency: Sequence[str] = (),
+    allow_vacuous: bool = False,
+    strict: bool = False,
+    time: float | None = None,
+    shrink: int = SimulationRequest.shrink,
+    reply_timeout: float = SimulationRequest.reply_timeout,
+    init_timeout: float = SimulationRequest.init_timeout,
+    recovery_timeout: float = SimulationRequest.recovery_timeout,
+    max_messages: int | None = None,
+    max_output: int | None = None,
+    workers: int | None = None,
+    cluster: str | Cluster | None = None,
+    into: str | os.PathLike[str] | None = None,
+    raise_on_interrupt: bool = False,
+    progress: Progress | None = None,
+) -> Simulation:
+    """Run a node program that speaks Maelstrom's protocol under faults, and shrink the first run that fails.
+
+    In a test, write ``simulate("lin-kv", ["./node"], faults=["partition"]).check()``. The arguments that are
+    not listed here are the flags of `dscheck simulate`, with times in seconds. Ctrl-C returns the result so
+    far, unless `raise_on_interrupt`.
+
+    Args:
+        workload: one of Maelstrom's names, `file.py:Class`, or a class.
+        command: the program and its arguments. Each node runs it in an empty folder.
+        env: further environment variables of the nodes.
+        faults: the faults from which each run draws its mix.
+        latency: the mean latency between nodes, in milliseconds. By default each run draws its own.
+        seconds: the simulated time of a run, before its recovery phase.
+        runs: the number of runs. Default: as many as fit into `time`, or else 100, or 1 in real time.
+        seed: the number of the first run. A run's number is its seed.
+        time: the limit on real time, including shrinking.
+        shrink: the most runs for shrinking a failure.
+        into: a new folder for the failure, or else for the first undecided run, or else for the first run.
+        progress: called after each run with `runs` and `seconds`, and while shrinking also with `steps`.
+
+    Returns:
+        The lowest run that fails, or the account of all runs. It is the same for any number of workers.
+
+    Raises:
+        ValueError: an option is out of range.
+        DscheckError: the program cannot start, the workload is invalid, or `into` exists.
+        KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
+    """
+    request = from_arguments(
+        SimulationRequest, locals(), shrink=SimulationRequest.shrink if shrink is True else shrink
+    )
+    setup = _build_setup(request, workload, command, dict(env or {}))
+    if into is not None:
+        check_new_folder(Path(into))
+    with open_runner(setup) as runner:
+        search = _Search(request, runner, progress)
+        with connected(cluster) as machines:
+            search.run(machines)
+    result = search.conclude()
+    if into is not None:
+        result = save_run(result, Path(into))
+    if raise_on_interrupt and result.stop == "interrupted":
+        raise KeyboardInterrupt
+    return result
+
+
+def _build_setup(
+    request: SimulationRequest,
+    workload: str | type[Workload],
+    command: Sequence[str | os.PathLike[str]],
+    variables: Mapping[str, str],
+) -> Setup:
+    if isinstance(command, str | os.PathLike):
+        raise OptionError(f"command={command!r}: write a list, as in {str(command).split()}")
+    words = [str(word) for word in command]
+    check_process_arguments(words, variables)
+    factory = find_workload(workload)
+    return Setup(
+        settings=request.build_settings(),
+        program=Program.resolve(words, variables),
+        variables=variables,
+        workload=factory,
+        consistency=resolve_levels(factory, request.consistency),
+        real_time=request.real_time,
+    )
+
+
+class _Search:
+    """The runs of one simulation, and their results so far."""
+
+    def __init__(self, request: SimulationRequest, runner: Runner, progress: Progress | None) -> None:
+        self._request, self._runner, self._progress = request, runner, progress
+        self._budget = Budget(Limits())
+        self._tally = Tally(allow_vacuous=request.allow_vacuous)
+        self._shrinker: Shrinker | None = None
+        self._stop = self._shrink_error = ""
+
+    def run(self, cluster: Cluster | None) -> None:
+        try:
+            with enforce_limits(self._request.time) as self._budget:
+                self._search(cluster)
+                if self._tally.has_failure:
+                    self._shrink()
+        except LimitReached as reached:
+            was_planned = reached.limit == "time" and self._request.runs is None and self._tally.total > 0
+            self._stop = "" if was_planned and not self._tally.has_failure else reached.limit
+        except KeyboardInterrupt:
+            self._stop = "interrupted"
+
+    def _search(self, cluster: Cluster | None) -> None:
+        request, runner = self._request, self._runner
+        default_runs = DEFAULT_RUNS if runner.host.is_virtual else 1
+        runs = request.runs or (sys.maxsize if request.time else default_runs)
+        if cluster is None:
+            workers = min(runs, request.workers or default_workers())
+            run = partial(run_locally, runner, self._budget, request.seed, workers)
+        else:
+            run = partial(run_on_cluster, runner, self._budget, request.seed, cluster)
+        search_seeds(range(request.seed, request.seed + runs), run, self._tally, self._report_progress)
+
+    def _shrink(self) -> None:
+        run = self._tally.example
+        assert run is not None, "a failure's summary has its run"
+        if run.plan.seed == self._request.seed:
+            require_start(run)
+        if self._runner.host.is_virtual:
+            self._shrinker = Shrinker(self._runner.check(run), self._attempt, self._budget)
+            try:
+                with self._runner.pinned():
+                    self._shrinker.run(self._request.shrink)
+            except DscheckError as error:  # such as a user's workload that depends on an earlier call
+                self._shrink_error = str(error)
+
+    def _attempt(self, plan: Plan) -> Trial:
+        self._report_progress()
+        return self._runner.attempt(plan, self._budget)
+
+    def _report_progress(self) -> None:
+        if self._progress:
+            counters = {"runs": self._tally.total, "seconds": self._budget.elapsed()}
+            if self._shrinker:
+                counters["steps"] = len(self._shrinker.best.run.plan.steps)
+            self._progress(counters)
+
+    def conclude(self) -> Simulation:
+        tally, shrinker, example = self._tally, self._shrinker, None
+        if shrinker:
+            example = shrinker.best
+            tally.caveats.update(example.run.caveats)
+        elif tally.example:  # a worker cannot send its check; only a failure needs a complete one
+            example = self._runner.check(tally.example, None if tally.has_failure else 1.0)
+        result = replace(build_result(self._runner, tally, example, self._budget.elapsed()), stop=self._stop)
+        if result.failure is None:
+            return replace(result, account=result.account + Account(strict=self._request.strict))
+        if shrinker is None:
+            return result
+        failure = replace(
+            result.failure,
+            original_steps=len(shrinker.original.run.plan.steps),
+            needed_faults=shrinker.needed_faults,
+            repeats=shrinker.repeats,
+            is_shrunk=shrinker.is_finished,
+        )
+        return replace(
+            result,
+            failure=failure,
+            account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
+        )
+
+    def _list_warnings(self, shrinker: Shrinker) -> Iterator[str]:
+        if shrinker.has_differed:
+            yield "two runs of the same plan differed: the failure happened, but a replay may not show it"
+        if self._request.shrink and not shrinker.is_finished:
+            limit = format_option("time" if shrinker.is_out_of_time else "shrink")
+            reason = (
+                self._shrink_error or STOP_REASONS.get(self._stop) or f"for a smaller plan, raise {limit}"
+            )
+            yield f"shrinking ended early: {reason}"

@@ -1,0 +1,182 @@
+"""The sum of all runs, and the account that follows from it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Literal
+
+from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.formatting import join_first, plural
+from dscheck.common.option_names import format_option
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.plan import get_fault_kind
+from dscheck.simulation.search.statistics import Statistics
+from dscheck.simulation.search.trial import Runner, Status, Trial
+from dscheck.simulation.trace import Run
+
+
+@dataclass(frozen=True, kw_only=True)
+class Summary:
+    """What a worker reports of one seed."""
+
+    seed: int
+    status: Status | Literal["error", "unfinished"]
+    doubt: Doubt | None = None
+    """Why it is vacuous, undecided or an error."""
+    statistics: Statistics = field(default_factory=Statistics)
+    caveats: Caveats = field(default_factory=Caveats)
+    remarks: Account = field(default_factory=Account)
+    """The assumptions and warnings of its check."""
+    simulated_time: int = 0
+    repeats: bool | None = None
+    """None unless it was run twice."""
+    run: Run | None = None
+    """Left out where the report cannot need it, because it is large."""
+
+    @property
+    def ends_search(self) -> bool:
+        return self.status in ("failed", "error", "unfinished")
+
+    @classmethod
+    def of(cls, trial: Trial) -> Summary:
+        verification = trial.check.verification
+        account = trial.run.account if verification is None else verification.account
+        return cls(
+            seed=trial.run.plan.seed,
+            status=trial.status,
+            doubt=trial.doubt,
+            statistics=Statistics.measure(trial),
+            caveats=trial.run.caveats,
+            remarks=Account(assumptions=account.assumptions, warnings=account.warnings),
+            simulated_time=trial.run.simulated_time,
+            run=trial.run,
+        )
+
+
+class Tally:
+    """Takes summaries in the order of their seeds, up to the first failure."""
+
+    def __init__(self, *, allow_vacuous: bool = False) -> None:
+        self._allow_vacuous = allow_vacuous
+        self.total = self.passed = self.repeated = self.simulated_time = 0
+        self.vacuous: dict[int, Doubt] = {}
+        self.undecided: dict[int, Doubt] = {}
+        self.differing: list[int] = []
+        self.caveats = Caveats()
+        self.has_failure = False
+        self.example: Run | None = None
+        """The failure, or else the first undecided run, or else the first run."""
+        self._counted, self._uncounted = Statistics(), Statistics()
+        self._assumptions: dict[str, None] = {}
+        self._warnings: dict[int, tuple[str, ...]] = {}
+
+    def add(self, summary: Summary) -> None:
+        status = summary.status
+        if self.example is None or status == "failed" or (status == "undecided" and not self.undecided):
+            self.example = summary.run or self.example
+        self.has_failure |= status == "failed"
+        self.total += 1
+        self.simulated_time += summary.simulated_time
+        self.caveats.update(summary.caveats)
+        self.repeated += summary.repeats is not None
+        if summary.repeats is False:
+            self.differing.append(summary.seed)
+        if summary.doubt:
+            (self.vacuous if status == "vacuous" else self.undecided)[summary.seed] = summary.doubt
+        has_passed = status == "passed" or (status == "vacuous" and self._allow_vacuous)
+        (self._counted if has_passed or status == "failed" else self._uncounted).update(summary.statistics)
+        self._assumptions.update(dict.fromkeys(summary.remarks.assumptions))
+        if has_passed:
+            self.passed += 1
+            if summary.remarks.warnings:
+                self._warnings[summary.seed] = summary.remarks.warnings
+
+    @property
+    def statistics(self) -> Statistics:
+        """Of the runs that passed or failed. If there is none, of the others."""
+        return self._counted if self.passed or self.has_failure else self._uncounted
+
+    def build_account(self, runner: Runner) -> Account:
+        parts = {
+            "passed": self.passed,
+            "failed": int(self.has_failure),
+            "undecided": len(self.undecided),
+            "repeated exactly": self.repeated - len(self.differing),
+        }
+        runs = Exercise("run", self.total, {name: count for name, count in parts.items() if count})
+        return Account(
+            exercised=(runs, *self.statistics.list_exercises()) if self.total else (),
+            left_out=tuple(self._list_omissions()),
+            assumptions=(*_list_assumptions(runner), *self._assumptions),
+            untested=tuple(self._list_doubts(runner)),
+            warnings=(*self._list_warnings(runner), *_describe_caveats(self.caveats, runner)),
+            allow_vacuous=self._allow_vacuous,
+        )
+
+    def _list_omissions(self) -> Iterator[Omission]:
+        if self.vacuous and self.passed and not self._allow_vacuous:
+            seed, doubt = next(iter(self.vacuous.items()))
+            count = len(self.vacuous)
+            what = f"{plural(count, 'run')} that tested too little"
+            yield Omission(what, count, f"run {seed}: {doubt.reason}", ignored=True)
+
+    def _list_doubts(self, runner: Runner) -> Iterator[Doubt]:
+        if self.has_failure or self.total == len(self.undecided):
+            return
+        if self.total == len(self.vacuous) + len(self.undecided):
+            yield next(iter(self.vacuous.values()))
+            return
+        for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
+            if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
+                yield Doubt(f"no {name} succeeded in a run that passed", "see the nodes' logs")
+        for name in runner.setup.settings.faults:
+            if not self._counted.struck[name]:
+                if self._uncounted.struck[name]:
+                    yield Doubt(f"no run passed in which the fault {name} took effect", "see the nodes' logs")
+                elif self._counted.injected[name]:
+                    remedy = "leave it out if the nodes exchange no messages, or else make more runs"
+                    yield Doubt(f"the fault {name} never took effect", remedy)
+                else:
+                    yield Doubt(f"the fault {name} was never injected", f"raise {format_option('runs')}")
+
+    def _list_warnings(self, runner: Runner) -> Iterator[str]:
+        if runner.real_time_reason and not runner.setup.real_time:
+            yield f"the runs were in real time, and do not repeat: {runner.real_time_reason}"
+        if self.differing:
+            yield f"of {plural(self.repeated, 'seed')} run twice, {_name_runs(self.differing)} did not repeat"
+        if self.undecided:
+            seed, doubt = next(iter(self.undecided.items()))
+            yield f"not counted: {_name_runs(list(self.undecided))}; in run {seed}, {doubt}"
+        if self.has_failure:
+            return
+        if self._warnings:
+            seed, warnings = next(iter(self._warnings.items()))
+            yield from (f"in run {seed}, {warning}" for warning in warnings)
+        if len(self._warnings) > 1:
+            yield f"there are also warnings in {_name_runs(list(self._warnings)[1:])}"
+
+
+def _name_runs(seeds: list[int]) -> str:
+    return f"{'run' if len(seeds) == 1 else 'runs'} {join_first(list(map(str, seeds)), 5)}"
+
+
+def _list_assumptions(runner: Runner) -> Iterator[str]:
+    if runner.host.is_virtual:
+        yield "threads switch only at system calls"
+        if "power" in map(get_fault_kind, runner.setup.settings.faults):
+            yield "under power, creating, renaming and deleting a file are durable at once"
+    if not runner.host.is_isolated:
+        yield "the nodes share no files or sockets (they were not isolated)"
+
+
+def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:
+    if caveats.system_calls:
+        yield f"these system calls are not simulated: {', '.join(sorted(caveats.system_calls))}"
+    if caveats.syncs:
+        ways = ", ".join(sorted(caveats.syncs))
+        yield f"these ways of syncing are not modelled, so power loses no data after them: {ways}"
+    if caveats.outside_files:
+        yield runner.describe_outside_files(caveats)
+    if caveats.was_preempted:
+        yield "a thread made no system call for so long that it was preempted, so its run may not repeat"

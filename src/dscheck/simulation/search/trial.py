@@ -1,0 +1,184 @@
+"""A trial: one plan that is executed and checked."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
+from dataclasses import dataclass
+from time import monotonic
+from typing import Final, Literal
+
+from dscheck.common.account import Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import join_first, shorten
+from dscheck.common.limits import Budget, LimitReached
+from dscheck.common.option_names import format_option
+from dscheck.common.text import escape_unprintable
+from dscheck.common.verdict import Verdict
+from dscheck.simulation.checking import RunCheck, check_run
+from dscheck.simulation.machines.machine import Caveats, Host
+from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.real_time import RealTimeHost
+from dscheck.simulation.plan import Plan, Settings
+from dscheck.simulation.run import execute
+from dscheck.simulation.search.affinity import stay_on_core
+from dscheck.simulation.trace import Run
+from dscheck.simulation.workloads import WorkloadFactory
+
+CHECK_SECONDS: Final = 60.0
+"""The time limit for checking one history."""
+_QUOTED_LINES: Final = 20
+_NOT_IN_ARGUMENTS: Final = re.compile(r"[\0\ud800-\udc7f\udd00-\udfff]")
+"""The other surrogates stand for bytes that are not UTF-8."""
+
+Status = Literal["passed", "failed", "vacuous", "undecided"]
+"""A vacuous run ended, but tested too little. An undecided one reached a limit or did not recover."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Setup:
+    """All that decides a trial, except its plan."""
+
+    program: Program
+    variables: Mapping[str, str]
+    """The part of the program's environment that the user gave."""
+    workload: WorkloadFactory
+    settings: Settings
+    consistency: tuple[str, ...]
+    real_time: bool
+
+
+@dataclass(frozen=True)
+class Trial:
+    run: Run
+    check: RunCheck
+    excuse: Doubt | None
+    """Why the simulation itself may have caused a failure."""
+
+    @property
+    def has_failed(self) -> bool:
+        return self.check.verdict is Verdict.VIOLATED
+
+    @property
+    def status(self) -> Status:
+        if self.has_failed:
+            return "failed"
+        if self.run.limit or self.run.recovery_doubts:
+            return "undecided"
+        if self.check.verdict is Verdict.HOLDS:
+            return "passed"
+        return "vacuous" if self.check.is_vacuous or self.run.account.doubts else "undecided"
+
+    @property
+    def doubt(self) -> Doubt | None:
+        """Why the run is undecided or vacuous."""
+        if self.status in ("passed", "failed"):
+            return None
+        if self.run.limit:
+            return self.run.limit.doubt
+        return (*self.run.recovery_doubts, *self.run.account.doubts, Doubt(self.check.reason))[0]
+
+
+@dataclass(frozen=True)
+class Runner:
+    setup: Setup
+    host: Host
+    real_time_reason: str
+    """Why the host is not virtual; empty if it is."""
+
+    def attempt(self, plan: Plan, budget: Budget) -> Trial:
+        """Execute and check a plan. Raises LimitReached if the time runs out before a failure shows."""
+        left = budget.seconds_left
+        deadline = None if left is None else monotonic() + left
+        run = execute(self.host, self.setup.workload, self.setup.settings, plan, deadline)
+        trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
+        if budget.is_expired and not trial.has_failed:
+            raise LimitReached("time")
+        return trial
+
+    def check(self, run: Run, seconds: float | None = None) -> Trial:
+        check = check_run(run, self.setup.workload, self.setup.consistency, seconds)
+        return Trial(run, check, self._find_excuse(run) if check.verdict is Verdict.VIOLATED else None)
+
+    def pinned(self) -> AbstractContextManager[None]:
+        """Stay on one core within the block, unless the nodes really run in parallel."""
+        return stay_on_core() if self.host.is_virtual else nullcontext()
+
+    def describe_outside_files(self, caveats: Caveats) -> str:
+        files = join_first(sorted(caveats.outside_files))
+        state = "read-only" if self.host.is_isolated else "shared between nodes and runs"
+        return f"the program tried to write {files}, but files outside its own folders are {state}"
+
+    def _find_excuse(self, run: Run) -> Doubt | None:
+        caveats = run.caveats
+        if caveats.outside_files:
+            return Doubt(self.describe_outside_files(caveats), "make it write to its working directory")
+        if run.failure and run.failure.kind == "hang":
+            remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
+            if caveats.system_calls:
+                calls = join_first(sorted(caveats.system_calls))
+                return Doubt(f"the program may wait for a system call that is not simulated: {calls}", remedy)
+            if caveats.was_preempted and not run.start_time:
+                reason = "the program computed for long without a system call, while simulated time went on"
+                return Doubt(reason, f"raise {format_option('init_timeout')}, or {remedy}")
+        return None
+
+
+@contextmanager
+def open_runner(setup: Setup) -> Iterator[Runner]:
+    """Yield a runner in virtual time, or in real time if that is requested or the supervisor cannot run."""
+    host, reason = _create_host(setup)
+    with closing(host):
+        yield Runner(setup, host, reason)
+
+
+def _create_host(setup: Setup) -> tuple[Host, str]:
+    if setup.real_time:
+        return RealTimeHost(setup.program), "as requested"
+    from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
+
+    try:
+        return SupervisedHost(setup.program), ""
+    except UnsupportedError as error:
+        return RealTimeHost(setup.program), f"the supervisor cannot run: {error}"
+
+
+def check_process_arguments(command: Sequence[str], variables: Mapping[str, str]) -> None:
+    """Raise DscheckError unless the operating system can pass these to a process."""
+    if not command:
+        raise DscheckError("the node's command is empty")
+    for text in (*command, *variables, *variables.values()):
+        if not isinstance(text, str) or _NOT_IN_ARGUMENTS.search(text):
+            raise DscheckError(f"{text!r:.80} cannot be passed to a program: write a string without NUL")
+    for name in variables:
+        if not name or "=" in name:
+            raise DscheckError(f"{name!r:.80} is not the name of an environment variable")
+
+
+class StartError(DscheckError):
+    """The program cannot start. Each argument is a line of the message."""
+
+    def format_lines(self) -> list[str]:
+        return list(self.args)
+
+    def __str__(self) -> str:
+        return "\n".join(map(escape_unprintable, self.args))
+
+
+def require_start(run: Run) -> None:
+    """Raise StartError if a node exited before any node had written a message."""
+    failure, nodes = run.failure, run.settings.node_names
+    if failure and failure.kind == "exit" and not any(message.sender in nodes for message in run.messages):
+        raise StartError(
+            f"the program cannot start: {failure.text}",
+            *quote_log(run, failure.node),
+            "Each node starts in an empty folder, with its own /tmp and few environment variables. "
+            f"Name files by their paths, and set variables with {format_option('env')}.",
+        )
+
+
+def quote_log(run: Run, node: str) -> list[str]:
+    """Return the last lines of a node's log, indented."""
+    lines = run.logs.get(node, b"").decode(errors="replace").splitlines()[-_QUOTED_LINES:]
+    return [f"  log: {shorten(line.expandtabs(4), 300)}" for line in lines] or ["  its log is empty"]
