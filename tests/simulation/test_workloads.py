@@ -21,6 +21,7 @@ def override(workload: str, request: str, **fields: Any) -> Handler:
     return lambda node, body: server(node, body) | (fields if body["type"] == request else {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_correct_server_passes_despite_errors_and_timeouts(workload: str) -> None:
     assert Exchange(workload, make_unreliable(Server(workload), 1)).check().verdict is Verdict.HOLDS
