@@ -3,6 +3,7 @@
 //!
 //! * `model`: model checking;
 //! * `history`: reading and checking recorded histories;
+//! * `supervisor`: running a user's program in virtual time;
 //! * `util`: data structures, algorithms and resource limits;
 //! * `python`: the bindings, which are the only part that depends on Python.
 #![deny(unsafe_op_in_unsafe_fn)]
@@ -10,6 +11,8 @@
 mod history;
 mod model;
 mod python;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod supervisor;
 mod util;
 
 use pyo3::prelude::*;

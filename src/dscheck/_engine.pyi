@@ -1408,3 +1408,27 @@ class Accesses:
         """
     def find_later_writes(self, writes: Sequence[int]) -> list[tuple[int, int]]:
         """Return (write, later write) for each of `writes` that is known to be overwritten."""
+
+# The following exist only on Linux for x86-64.
+
+@final
+class Supervisor:
+    """Runs a program in virtual time; see `Machine`. It needs a single-threaded process of its own."""
+
+    def __new__(cls, folders: Sequence[str], is_isolated: bool) -> Supervisor: ...
+    def start(self, command: Sequence[bytes], environment: Sequence[bytes], seed: int) -> None: ...
+    def run(
+        self, now: int, until: int, clock_offset: int, data: bytes, stop_at_output: bool
+    ) -> tuple[
+        tuple[int, int | None, list[tuple[int, bytes]], list[tuple[int, bytes]], int | None],
+        tuple[set[str], set[str], set[str], bool] | None,
+    ]:
+        """Return the fields of a `Turn`, and those of `Caveats` if there are new ones."""
+    def kill(self) -> None: ...
+    def lose_power(self) -> int: ...
+
+def enter_namespaces() -> None:
+    """Enter new namespaces for mounts and the network. The next child is process 1 in them."""
+
+def set_up_namespaces(folders: Sequence[str], visible: Sequence[str]) -> None:
+    """As process 1, make all files read-only, and replace `folders` by empty ones, except for `visible`."""

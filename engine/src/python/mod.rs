@@ -13,6 +13,8 @@ mod rules;
 mod search;
 mod sessions;
 mod slot_codec;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod supervisor;
 mod symbolic;
 mod value_keys;
 
@@ -41,6 +43,8 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     linearizability::register(module)?;
     isolation::register(module)?;
     monitors::register(module)?;
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    supervisor::register(module)?;
     symbolic::register(module)?;
     sessions::register(module)
 }

@@ -1,0 +1,68 @@
+//! The bindings of the supervisor. Only `simulation/machines/launcher.py` uses them, in processes of its own.
+
+use std::collections::BTreeSet;
+use std::ffi::CString;
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use crate::supervisor::{self, Caveats, Chunk, Turn, isolation};
+
+type TurnFields = (i64, Option<i64>, Vec<Chunk>, Vec<Chunk>, Option<i32>);
+type CaveatFields = (BTreeSet<String>, BTreeSet<String>, BTreeSet<String>, bool);
+
+#[pyclass(unsendable, module = "dscheck._engine")]
+struct Supervisor(supervisor::Supervisor);
+
+#[pymethods]
+impl Supervisor {
+    #[new]
+    fn new(folders: Vec<PathBuf>, is_isolated: bool) -> PyResult<Self> {
+        Ok(Supervisor(supervisor::Supervisor::new(folders, is_isolated)?))
+    }
+
+    fn start(&mut self, command: Vec<Vec<u8>>, environment: Vec<Vec<u8>>, seed: u64) -> PyResult<()> {
+        let convert =
+            |words: Vec<Vec<u8>>| words.into_iter().map(CString::new).collect::<Result<Vec<_>, _>>();
+        Ok(self.0.start(&convert(command)?, &convert(environment)?, seed)?)
+    }
+
+    fn run(
+        &mut self,
+        now: i64,
+        until: i64,
+        clock_offset: i64,
+        data: &[u8],
+        stop_at_output: bool,
+    ) -> PyResult<(TurnFields, Option<CaveatFields>)> {
+        let Turn { time, wake_time, output, log, exit_status, caveats } =
+            self.0.run(now, until, clock_offset, data, stop_at_output)?;
+        let has_caveats = caveats != Caveats::default();
+        let caveats = (caveats.system_calls, caveats.syncs, caveats.outside_files, caveats.was_preempted);
+        Ok(((time, wake_time, output, log, exit_status), has_caveats.then_some(caveats)))
+    }
+
+    fn kill(&mut self) {
+        self.0.kill();
+    }
+
+    fn lose_power(&mut self) -> PyResult<usize> {
+        Ok(self.0.lose_power()?)
+    }
+}
+
+#[pyfunction]
+fn enter_namespaces() -> PyResult<()> {
+    Ok(isolation::enter_namespaces()?)
+}
+
+#[pyfunction]
+fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<()> {
+    Ok(isolation::set_up_namespaces(&folders, &visible)?)
+}
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<Supervisor>()?;
+    module.add_function(wrap_pyfunction!(enter_namespaces, module)?)?;
+    module.add_function(wrap_pyfunction!(set_up_namespaces, module)?)
+}

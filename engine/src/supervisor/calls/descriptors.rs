@@ -1,0 +1,232 @@
+//! Calls that may wait for a descriptor.
+//!
+//! The supervisor polls its own duplicate of the descriptor, and lets the kernel execute the call once it
+//! cannot block. A call with an invalid descriptor goes to the kernel too, which reports the error.
+
+use std::fs::{File, Metadata};
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+
+use libc::{POLLIN, POLLOUT, POLLPRI};
+use syscalls::Sysno;
+
+use super::time::{TIMESPEC, TIMEVAL, read_time};
+use super::{Action, MAX_TRANSFER};
+use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
+use crate::supervisor::streams::write_what_fits;
+use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::{Supervisor, os};
+
+/// /dev/random and /dev/urandom.
+const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
+/// The second byte of the requests for terminals, and for the flags and the fill level of any descriptor.
+const GENERIC_IOCTL_GROUP: u8 = b'T';
+const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
+
+impl Supervisor {
+    pub(super) fn read(&mut self, call: &Call) -> Action {
+        let Some((file, metadata)) = self.inspect(call, 0) else { return Action::Execute };
+        if metadata.file_type().is_char_device() && RANDOM_DEVICES.contains(&metadata.rdev()) {
+            let buffers = list_buffers(call).into_iter();
+            let sizes = buffers.map(|(address, size)| self.write_entropy(call.thread, address, size));
+            return Action::Return(sizes.sum());
+        }
+        self.wait_until_ready(call, file, POLLIN)
+    }
+
+    pub(super) fn write(&mut self, call: &Call) -> Action {
+        let Some((file, metadata)) = self.inspect(call, 0) else { return Action::Execute };
+        let is_send = matches!(call.number, Sysno::sendto | Sysno::sendmsg);
+        if self.streams.is_captured(&metadata) && !is_send {
+            let data = read_buffers(call);
+            let size = data.len() as i64;
+            self.streams.capture(&metadata, self.clock.now(), data);
+            return Action::Return(size);
+        }
+        if call.number == Sysno::pwritev2
+            && call.arguments[5] as i32 & (libc::RWF_SYNC | libc::RWF_DSYNC) != 0
+        {
+            self.disk.set_write_through(&metadata);
+        }
+        if metadata.file_type().is_fifo() && os::is_blocking(&file) && !is_send {
+            let data = read_buffers(call);
+            if data.len() > libc::PIPE_BUF {
+                return continue_write(file, data, 0);
+            }
+        }
+        self.wait_until_ready(call, file, POLLOUT)
+    }
+
+    /// Allows copies within the kernel only between regular files. Callers fall back to `read` and `write`.
+    pub(super) fn transfer(&self, call: &Call) -> Action {
+        let is_regular = |index| self.inspect(call, index).is_some_and(|(_, metadata)| metadata.is_file());
+        if call.number == Sysno::sendfile && is_regular(0) && is_regular(1) {
+            Action::Execute
+        } else {
+            Action::Fail(libc::EINVAL)
+        }
+    }
+
+    /// Handles all variants of `poll`, `select` and `epoll_wait`.
+    pub(super) fn poll(&mut self, call: &Call) -> Action {
+        let mut files = Vec::new();
+        for (descriptor, events) in list_polled(call) {
+            match self.threads[call.thread].duplicate(descriptor) {
+                Ok(file) if !os::is_ready(&file, events) => files.push((file, events)),
+                _ => {
+                    self.count_poll(call.thread); // a descriptor may be ready all the time
+                    return Action::Execute;
+                }
+            }
+        }
+        Action::Wait(Event::Descriptors(files), self.clock.after(read_timeout(call)))
+    }
+
+    /// Unix sockets work like pipes. Other sockets have timers in the kernel, and could reach a network.
+    pub(super) fn use_socket(&mut self, call: &Call) -> Action {
+        let family = match call.number {
+            Sysno::socket => call.arguments[0] as u16,
+            _ => call.thread.read_u32(call.arguments[1]).unwrap_or(0) as u16,
+        };
+        if !matches!(family.into(), libc::AF_INET | libc::AF_INET6 | libc::AF_PACKET) {
+            Action::Execute
+        } else if !self.is_isolated {
+            self.allow_unsimulated(call.number.name());
+            Action::Fail(libc::EAFNOSUPPORT)
+        } else if call.number == Sysno::socket {
+            Action::Execute
+        } else {
+            self.allow_unsimulated(call.number.name())
+        }
+    }
+
+    pub(super) fn ioctl(&mut self, call: &Call) -> Action {
+        let request = call.arguments[1] as u32;
+        if (request >> 8) as u8 == GENERIC_IOCTL_GROUP {
+            Action::Execute
+        } else if request == libc::FS_IOC_SETFLAGS as u32 {
+            self.allow_unmodelled_sync(call) // one of the flags makes a file synchronous
+        } else {
+            self.allow_unsimulated(&format!("ioctl {request:#x}"))
+        }
+    }
+
+    /// Returns the file whose descriptor is the argument with this index.
+    fn inspect(&self, call: &Call, index: usize) -> Option<(File, Metadata)> {
+        let file = self.threads[call.thread].duplicate(call.arguments[index]).ok()?;
+        let metadata = file.metadata().ok()?;
+        Some((file, metadata))
+    }
+
+    fn wait_until_ready(&mut self, call: &Call, file: File, events: i16) -> Action {
+        let flags = match call.number {
+            Sysno::recvfrom | Sysno::sendto => call.arguments[3] as i32,
+            Sysno::recvmsg | Sysno::sendmsg => call.arguments[2] as i32,
+            _ => 0,
+        };
+        if os::is_ready(&file, events) {
+            Action::Execute
+        } else if os::is_blocking(&file) && flags & libc::MSG_DONTWAIT == 0 {
+            Action::Wait(Event::Descriptors(vec![(file, events)]), NEVER)
+        } else {
+            self.count_poll(call.thread);
+            Action::Execute
+        }
+    }
+}
+
+/// Writes more of a large blocking write on behalf of the thread.
+pub(super) fn continue_write(file: File, data: Vec<u8>, written: usize) -> Action {
+    match write_what_fits(&file, &data[written..]) {
+        Ok(count) if written + count == data.len() => Action::Return(data.len() as i64),
+        Ok(count) => Action::Wait(Event::Space { file, data, written: written + count }, NEVER),
+        Err(_) => Action::Execute, // the reader is gone, and the kernel sends SIGPIPE
+    }
+}
+
+/// Completes a call of the `poll` family for which no descriptor became ready.
+pub(super) fn time_out(call: &Call) -> Action {
+    match call.number {
+        Sysno::poll | Sysno::ppoll => {
+            let mut entries = read_pollfds(call);
+            for entry in entries.chunks_exact_mut(POLLFD_SIZE) {
+                entry[std::mem::offset_of!(libc::pollfd, revents)..].fill(0);
+            }
+            call.thread.write(call.arguments[0], &entries);
+        }
+        Sysno::select | Sysno::pselect6 => {
+            for &set in &call.arguments[1..4] {
+                call.thread.write(set, &vec![0; count_selected(call).div_ceil(8)]);
+            }
+            call.thread.write_words(call.arguments[4], &[0, 0]); // the time that is left
+        }
+        _ => {}
+    }
+    Action::Return(0)
+}
+
+/// Returns the address and the size of each buffer of `read`, `write` or their vectored forms.
+fn list_buffers(call: &Call) -> Vec<(u64, u64)> {
+    let [_, address, count, ..] = call.arguments;
+    if matches!(call.number, Sysno::read | Sysno::write) {
+        return vec![(address, count)];
+    }
+    let indices = 0..count.min(libc::UIO_MAXIOV as u64);
+    let entries = indices.map_while(|index| call.thread.read_words(address + 16 * index));
+    entries.map(|[address, size]| (address as u64, size as u64)).collect()
+}
+
+fn read_buffers(call: &Call) -> Vec<u8> {
+    let mut data = Vec::new();
+    for (address, size) in list_buffers(call) {
+        data.extend(call.thread.read(address, (size as usize).min(MAX_TRANSFER - data.len())));
+    }
+    data
+}
+
+fn read_pollfds(call: &Call) -> Vec<u8> {
+    call.thread.read(call.arguments[0], MAX_TRANSFER.min(call.arguments[1] as u32 as usize * POLLFD_SIZE))
+}
+
+fn count_selected(call: &Call) -> usize {
+    MAX_TRANSFER.min((call.arguments[0] as i32).max(0) as usize)
+}
+
+/// Returns the descriptors that a call of the `poll` family waits for, each with its events.
+fn list_polled(call: &Call) -> Vec<(u64, i16)> {
+    let mut polled = Vec::new();
+    match call.number {
+        Sysno::poll | Sysno::ppoll => {
+            for entry in read_pollfds(call).chunks_exact(POLLFD_SIZE) {
+                let descriptor = i32::from_ne_bytes([entry[0], entry[1], entry[2], entry[3]]);
+                if descriptor >= 0 {
+                    polled.push((descriptor as u64, i16::from_ne_bytes([entry[4], entry[5]])));
+                }
+            }
+        }
+        Sysno::select | Sysno::pselect6 => {
+            let count = count_selected(call);
+            for (&address, events) in call.arguments[1..4].iter().zip([POLLIN, POLLOUT, POLLPRI]) {
+                let set = call.thread.read(address, count.div_ceil(8));
+                let members =
+                    (0..count.min(8 * set.len())).filter(|index| set[index / 8] & (1 << (index % 8)) != 0);
+                polled.extend(members.map(|index| (index as u64, events)));
+            }
+        }
+        _ => polled.push((call.arguments[0], POLLIN)),
+    }
+    polled
+}
+
+fn read_timeout(call: &Call) -> Time {
+    let milliseconds =
+        |value: u64| if (value as i32) < 0 { NEVER } else { Time::from(value as i32) * MILLISECOND };
+    let [_, _, third, fourth, fifth, _] = call.arguments;
+    match call.number {
+        Sysno::poll => milliseconds(third),
+        Sysno::ppoll => read_time(call.thread, third, TIMESPEC),
+        Sysno::select => read_time(call.thread, fifth, TIMEVAL),
+        Sysno::pselect6 => read_time(call.thread, fifth, TIMESPEC),
+        Sysno::epoll_pwait2 => read_time(call.thread, fourth, TIMESPEC),
+        _ => milliseconds(fourth),
+    }
+}

@@ -1,0 +1,84 @@
+//! Futexes. A waiter must tolerate spurious wake-ups, so the rarer operations wake all waiters.
+
+use std::io;
+
+use super::Action;
+use super::time::{TIMESPEC, read_time};
+use crate::supervisor::Supervisor;
+use crate::supervisor::thread::{Call, Event, State, Thread, Wait};
+
+impl Supervisor {
+    pub(super) fn futex(&mut self, call: &Call) -> io::Result<Action> {
+        let [address, flags, count, _, second_address, bits] = call.arguments;
+        let limit = match flags as i32 & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => return Ok(self.wait_for_futex(call)),
+            libc::FUTEX_WAKE => count as u32,
+            libc::FUTEX_WAKE_BITSET if bits as u32 == u32::MAX => count as u32,
+            libc::FUTEX_WAKE_BITSET | libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => u32::MAX,
+            libc::FUTEX_WAKE_OP => {
+                self.execute(call)?; // it also changes the second word
+                self.wake_futex(call, second_address, u32::MAX);
+                u32::MAX
+            }
+            _ => return Ok(self.allow_unsimulated("futex with priority inheritance")),
+        };
+        let woken = self.wake_futex(call, address, limit);
+        if flags as i32 & libc::FUTEX_PRIVATE_FLAG == 0 {
+            self.wake_changed_futexes(); // another process may have mapped the word at another address
+        }
+        Ok(Action::Return(woken))
+    }
+
+    fn wait_for_futex(&self, call: &Call) -> Action {
+        let [address, flags, value, timeout, ..] = call.arguments;
+        let (flags, value) = (flags as i32, value as u32);
+        if call.thread.read_u32(address) != Some(value) {
+            return Action::Fail(libc::EAGAIN);
+        }
+        let timeout = read_time(call.thread, timeout, TIMESPEC);
+        let deadline = if flags & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT {
+            self.clock.after(timeout)
+        } else if flags & libc::FUTEX_CLOCK_REALTIME != 0 {
+            self.clock.time_of(libc::CLOCK_REALTIME, timeout)
+        } else {
+            self.clock.time_of(libc::CLOCK_MONOTONIC, timeout)
+        };
+        Action::Wait(Event::Futex { address, value, since: self.clock.now() }, deadline)
+    }
+
+    /// Wakes the threads of the caller's process that have waited longest, and returns their number.
+    fn wake_futex(&mut self, call: &Call, word: u64, limit: u32) -> i64 {
+        let process = self.threads[call.thread].process;
+        let mut waiters = Vec::new();
+        for thread in self.threads.iter_mut().filter(|thread| thread.process == process) {
+            match thread.wait() {
+                Some(&Wait { event: Event::Futex { address, since, .. }, .. }) if address == word => {
+                    waiters.push((since, thread));
+                }
+                _ => {}
+            }
+        }
+        waiters.sort_by_key(|(since, _)| *since);
+        waiters.truncate(limit as usize);
+        waiters.iter_mut().for_each(|(_, thread)| wake(thread));
+        waiters.len() as i64
+    }
+
+    /// Wakes each thread whose word no longer has the value with which it began to wait.
+    pub(in crate::supervisor) fn wake_changed_futexes(&mut self) {
+        for thread in self.threads.iter_mut() {
+            let Some(&Wait { event: Event::Futex { address, value, .. }, .. }) = thread.wait() else {
+                continue;
+            };
+            if thread.id.read_u32(address) != Some(value) {
+                wake(thread);
+            }
+        }
+    }
+}
+
+fn wake(thread: &mut Thread) {
+    if let State::Waiting(wait) = std::mem::take(&mut thread.state) {
+        wait.call.finish(0);
+    }
+}

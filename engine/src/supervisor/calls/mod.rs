@@ -1,0 +1,163 @@
+//! Handles the system calls that the filter traps. `dispatch` lists all that are simulated.
+
+mod descriptors;
+mod files;
+mod futex;
+mod host;
+mod signals;
+mod time;
+pub mod timers;
+
+use std::io;
+
+use syscalls::Sysno;
+
+use super::Supervisor;
+use super::clock::{MILLISECOND, NEVER, Time};
+use super::thread::{Call, Event, State, Wait};
+use super::tracee::{Stop, Tracee};
+
+/// The most bytes that one simulated call reads or writes.
+const MAX_TRANSFER: usize = 1 << 26;
+
+/// The supervisor's decision about a system call.
+enum Action {
+    /// The kernel executes it now. It cannot block, as long as no other thread runs first.
+    Execute,
+    Return(i64),
+    /// It returns this `errno`.
+    Fail(i32),
+    /// The thread waits for the event, at most until the deadline.
+    Wait(Event, Time),
+    /// The kernel has executed it already.
+    Done,
+}
+
+impl Supervisor {
+    pub(super) fn handle_call(&mut self, id: Tracee) -> io::Result<()> {
+        let registers = id.registers();
+        let Some(number) = Sysno::new(registers.orig_rax as usize) else {
+            self.caveats.system_calls.insert(format!("number {}", registers.orig_rax));
+            return self.run_to_next_stop(id);
+        };
+        let call = Call::new(id, number, registers);
+        let action = self.dispatch(&call)?;
+        // A call with a signal mask of its own may unblock a signal that is pending already.
+        if matches!(action, Action::Wait(..)) {
+            self.threads[id].may_have_signal |= signals::has_own_mask(&call);
+        }
+        self.apply(call, action)
+    }
+
+    fn dispatch(&mut self, call: &Call) -> io::Result<Action> {
+        use Sysno::*;
+        Ok(match call.number {
+            clock_gettime | gettimeofday | time => self.read_clock(call),
+            getrusage | times => self.read_usage(call),
+            nanosleep | clock_nanosleep => self.sleep(call),
+            sched_yield => self.yield_thread(call),
+            alarm | setitimer | getitimer => self.use_alarm(call),
+            timer_create | timerfd_create => self.create_timer(call)?,
+            timer_settime | timer_gettime | timer_delete | timerfd_settime | timerfd_gettime => {
+                self.use_timer(call)
+            }
+            futex => self.futex(call)?,
+
+            read | readv | recvfrom | recvmsg | accept | accept4 => self.read(call),
+            write | writev | pwritev2 | sendto | sendmsg => self.write(call),
+            sendfile | splice | tee | vmsplice => self.transfer(call),
+            epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call),
+            socket | bind | connect => self.use_socket(call),
+            ioctl => self.ioctl(call),
+
+            open | openat | creat => self.open(call)?,
+            mkdir | mkdirat => self.make_folder(call)?,
+            fsync | fdatasync | msync | sync | syncfs => self.sync(call)?,
+            sync_file_range | io_submit => self.allow_unmodelled_sync(call),
+            flock | fcntl => self.lock(call)?,
+            // These are trapped only so that another thread or a fault can come first.
+            pwrite64 | pwritev | copy_file_range | truncate | ftruncate | fallocate | rename | renameat
+            | renameat2 | link | linkat | symlink | symlinkat | unlink | unlinkat | rmdir => Action::Execute,
+
+            kill | tkill | tgkill | pidfd_send_signal => self.send_signal(call)?,
+            pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),
+            wait4 | waitid => self.wait_for_child(call)?,
+            exit => self.exit_thread(call.thread).map(|()| Action::Done)?,
+
+            getrandom => {
+                Action::Return(self.write_entropy(call.thread, call.arguments[0], call.arguments[1]))
+            }
+            sched_getaffinity | sched_setaffinity | getcpu | sysinfo => self.describe_host(call),
+            clock_settime | settimeofday => Action::Fail(libc::EPERM),
+            // Runtimes probe for these, and do without them.
+            rseq | openat2 | futex_waitv | io_uring_setup => Action::Fail(libc::ENOSYS),
+            _ => self.allow_unsimulated(call.number.name()),
+        })
+    }
+
+    fn apply(&mut self, call: Call, action: Action) -> io::Result<()> {
+        match action {
+            Action::Execute => self.run_to_next_stop(call.thread)?,
+            Action::Return(result) => call.finish(result),
+            Action::Fail(errno) => call.finish(-i64::from(errno)),
+            Action::Wait(event, deadline) => {
+                if deadline < self.clock.after(MILLISECOND / 2) {
+                    self.count_poll(call.thread);
+                } else {
+                    self.threads[call.thread].poll_count = 0;
+                }
+                self.threads[call.thread].state = State::Waiting(Box::new(Wait { call, event, deadline }));
+            }
+            Action::Done => {}
+        }
+        Ok(())
+    }
+
+    /// Continues a call whose file is ready, whose deadline has passed, or that may have been interrupted.
+    pub(super) fn end_wait(&mut self, wait: Wait) -> io::Result<()> {
+        let may_have_signal = std::mem::take(&mut self.threads[wait.call.thread].may_have_signal);
+        let is_interrupted = may_have_signal && signals::interrupts(&wait.call);
+        let is_ready = wait.has_ready_file();
+        let Wait { call, event, deadline } = wait;
+        let has_expired = deadline <= self.clock.now();
+        let action = match event {
+            Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
+            Event::Sync(snapshots) if has_expired => {
+                snapshots.into_iter().for_each(|snapshot| self.disk.commit(snapshot));
+                Action::Return(0)
+            }
+            Event::Retry if has_expired || is_interrupted => Action::Done,
+            // With a signal pending, the kernel returns at once, and knows whether to restart the call.
+            Event::Descriptors(files) if is_ready || is_interrupted => {
+                drop(files); // the thread may close them next, which must take effect
+                Action::Execute
+            }
+            Event::Descriptors(_) if has_expired => descriptors::time_out(&call),
+            Event::Futex { .. } if has_expired => Action::Fail(libc::ETIMEDOUT),
+            Event::Futex { .. } if is_interrupted && deadline == NEVER => Action::Execute,
+            Event::Futex { .. } if is_interrupted => Action::Fail(libc::EINTR),
+            Event::Nothing if is_interrupted => self.interrupt_sleep(&call, deadline),
+            Event::Nothing if has_expired && call.number == Sysno::rt_sigtimedwait => {
+                Action::Fail(libc::EAGAIN)
+            }
+            Event::Nothing if has_expired => Action::Return(0),
+            event => Action::Wait(event, deadline),
+        };
+        self.apply(call, action)
+    }
+
+    /// Lets the kernel execute a call, which may have been changed, and returns its result.
+    fn execute(&mut self, call: &Call) -> io::Result<i64> {
+        call.load();
+        call.thread.resume_to_call_boundary();
+        Ok(match self.wait_for_stop(call.thread)? {
+            Stop::Exit(_) => -i64::from(libc::ESRCH),
+            _ => call.thread.registers().rax as i64,
+        })
+    }
+
+    fn allow_unsimulated(&mut self, name: &str) -> Action {
+        self.caveats.system_calls.insert(name.to_owned());
+        Action::Execute
+    }
+}

@@ -1,0 +1,102 @@
+//! Signals between the program's threads and processes, and waits for children.
+
+use std::io;
+
+use syscalls::Sysno;
+
+use super::Action;
+use super::time::{TIMESPEC, read_time};
+use crate::supervisor::Supervisor;
+use crate::supervisor::clock::NEVER;
+use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::tracee::Tracee;
+
+const IGNORED_BY_DEFAULT: u64 =
+    bit(libc::SIGCHLD) | bit(libc::SIGCONT) | bit(libc::SIGURG) | bit(libc::SIGWINCH);
+
+const fn bit(signal: i32) -> u64 {
+    1 << (signal - 1)
+}
+
+impl Supervisor {
+    pub(super) fn send_signal(&mut self, call: &Call) -> io::Result<Action> {
+        let [first, second, third, ..] = call.arguments;
+        let (target, signal) = match call.number {
+            Sysno::tgkill => (Some(Tracee(second as i32)), third as i32),
+            Sysno::tkill => (Some(Tracee(first as i32)), second as i32),
+            _ => (None, second as i32),
+        };
+        self.execute(call)?;
+        match signal {
+            libc::SIGKILL => self.reap_killed()?,
+            libc::SIGSTOP => _ = self.allow_unsimulated("kill with SIGSTOP"),
+            _ => self.expect_signal(target),
+        }
+        Ok(Action::Done)
+    }
+
+    /// Notes that a signal may be pending for one thread, or for any.
+    pub(in crate::supervisor) fn expect_signal(&mut self, target: Option<Tracee>) {
+        for thread in self.threads.iter_mut() {
+            thread.may_have_signal |= target.is_none_or(|id| id == thread.id);
+        }
+    }
+
+    pub(super) fn wait_for_signal(&self, call: &Call) -> Action {
+        let timeout = if call.number == Sysno::rt_sigtimedwait { call.arguments[2] } else { 0 };
+        Action::Wait(Event::Nothing, self.clock.after(read_time(call.thread, timeout, TIMESPEC)))
+    }
+
+    pub(super) fn wait_for_child(&mut self, call: &Call) -> io::Result<Action> {
+        let is_waitid = call.number == Sysno::waitid;
+        let index = if is_waitid { 3 } else { 2 };
+        let (options, no_hang) = (call.arguments[index], libc::WNOHANG as u64);
+        if options & no_hang != 0 {
+            self.count_poll(call.thread);
+            return Ok(Action::Execute);
+        }
+        let mut attempt = call.with_argument(index, options | no_hang);
+        if is_waitid && attempt.arguments[2] == 0 {
+            attempt.arguments[2] = call.thread.registers().rsp - 256; // unused stack, below the red zone
+        }
+        let result = self.execute(&attempt)?;
+        // `waitid` returns 0 either way, and sets the first field of its `siginfo_t` if it found a child.
+        if result != 0 || (is_waitid && call.thread.read_u32(attempt.arguments[2]) != Some(0)) {
+            return Ok(Action::Return(result));
+        }
+        call.rewind();
+        Ok(Action::Wait(Event::Retry, NEVER))
+    }
+}
+
+/// Returns the set of signals among the arguments of a call that waits.
+fn read_own_mask(call: &Call) -> Option<u64> {
+    let address = match call.number {
+        Sysno::rt_sigsuspend | Sysno::rt_sigtimedwait => call.arguments[0],
+        Sysno::ppoll => call.arguments[3],
+        Sysno::epoll_pwait | Sysno::epoll_pwait2 => call.arguments[4],
+        Sysno::pselect6 => call.thread.read_words::<1>(call.arguments[5])?[0] as u64,
+        _ => return None,
+    };
+    call.thread.read_words(address).map(|[mask]| mask as u64)
+}
+
+pub fn has_own_mask(call: &Call) -> bool {
+    read_own_mask(call).is_some()
+}
+
+/// Returns whether a signal is pending that ends the wait in this call.
+pub fn interrupts(call: &Call) -> bool {
+    let status = call.thread.read_proc("status");
+    let signals = |field: &str| {
+        let digits = status.lines().find_map(|line| line.strip_prefix(field));
+        digits.and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok()).unwrap_or(0)
+    };
+    let pending = signals("SigPnd:") | signals("ShdPnd:");
+    let ignored = signals("SigIgn:") | (IGNORED_BY_DEFAULT & !signals("SigCgt:"));
+    let (awaited, blocked) = match read_own_mask(call) {
+        Some(mask) if call.number == Sysno::rt_sigtimedwait => (mask, signals("SigBlk:")),
+        mask => (0, mask.unwrap_or_else(|| signals("SigBlk:"))),
+    };
+    pending & (awaited | !(blocked | ignored)) != 0
+}

@@ -1,0 +1,194 @@
+//! Timers that send a signal or make a descriptor readable: `setitimer`, POSIX timers and `timerfd`.
+
+use std::fs::File;
+use std::io::{self, Read, Write};
+
+use syscalls::Sysno;
+
+use super::Action;
+use super::time::{TIMESPEC, TIMEVAL, read_time, split_time};
+use crate::supervisor::clock::{NEVER, SECOND, Time};
+use crate::supervisor::thread::Call;
+use crate::supervisor::tracee::Tracee;
+use crate::supervisor::{Supervisor, os};
+
+/// How a process refers to a timer.
+#[derive(Clone, Copy, PartialEq)]
+enum Name {
+    Alarm,
+    Posix(i32),
+    Descriptor(i32),
+}
+
+enum Notification {
+    Nothing,
+    Alarm,
+    Signal {
+        thread: Option<Tracee>,
+        signal: i32,
+        timer: i32,
+        value: i64,
+    },
+    /// An `eventfd` replaces a `timerfd`: a read of either returns a count and resets it.
+    Counter(File),
+}
+
+pub struct Timer {
+    pub process: Tracee,
+    name: Name,
+    clock: i32,
+    notification: Notification,
+    deadline: Time,
+    /// It is 0 for a timer that fires once.
+    interval: Time,
+}
+
+impl Timer {
+    fn time_left(&self, now: Time) -> Time {
+        if self.deadline == NEVER { 0 } else { self.deadline.saturating_sub(now).max(1) }
+    }
+
+    fn fire(&mut self, now: Time) {
+        let missed = (now - self.deadline).checked_div(self.interval).unwrap_or(0);
+        self.deadline = match self.interval {
+            0 => NEVER,
+            interval => self.deadline.saturating_add((missed + 1) * interval),
+        };
+        match &mut self.notification {
+            Notification::Nothing => {}
+            Notification::Alarm => self.process.signal_process(libc::SIGALRM),
+            Notification::Signal { thread, signal, timer, value } => {
+                self.process.signal_timer(*thread, *signal, *timer, *value)
+            }
+            Notification::Counter(file) => _ = file.write_all(&(missed + 1).to_ne_bytes()),
+        }
+    }
+}
+
+impl Supervisor {
+    /// Fires the timers that are due, and returns the next deadline.
+    pub(in crate::supervisor) fn fire_timers(&mut self) -> Time {
+        let now = self.clock.now();
+        let mut has_signalled = false;
+        for timer in self.timers.iter_mut().filter(|timer| timer.deadline <= now) {
+            timer.fire(now);
+            has_signalled |= !matches!(timer.notification, Notification::Counter(_));
+        }
+        if has_signalled {
+            self.expect_signal(None);
+        }
+        self.timers.iter().map(|timer| timer.deadline).min().unwrap_or(NEVER)
+    }
+
+    pub(super) fn create_timer(&mut self, call: &Call) -> io::Result<Action> {
+        let [clock, event, id_address, ..] = call.arguments;
+        if call.number == Sysno::timerfd_create {
+            let result = self.execute(&call.with_number(Sysno::eventfd2).with_argument(0, 0))?;
+            if let Ok(file) = self.threads[call.thread].duplicate(result as u64) {
+                self.add_timer(
+                    call,
+                    Name::Descriptor(result as i32),
+                    clock as i32,
+                    Notification::Counter(file),
+                );
+            }
+            return Ok(Action::Return(result));
+        }
+        // The kernel checks the arguments and assigns the id. Its own timer is never armed.
+        if self.execute(call)? == 0 {
+            let timer = call.thread.read_u32(id_address).unwrap_or(0) as i32;
+            self.add_timer(call, Name::Posix(timer), clock as i32, read_sigevent(call.thread, event, timer));
+        }
+        Ok(Action::Done)
+    }
+
+    pub(super) fn use_alarm(&mut self, call: &Call) -> Action {
+        let [first, second, third, ..] = call.arguments;
+        if call.number != Sysno::alarm && first as i32 != libc::ITIMER_REAL {
+            return self.allow_unsimulated(call.number.name());
+        }
+        let existing = self.find_timer(call, Name::Alarm);
+        let index = existing
+            .unwrap_or_else(|| self.add_timer(call, Name::Alarm, libc::CLOCK_MONOTONIC, Notification::Alarm));
+        match call.number {
+            Sysno::getitimer => self.swap_setting(call, index, 0, second, false),
+            Sysno::setitimer => self.swap_setting(call, index, second, third, false),
+            _ => {
+                let (timer, seconds) = (&mut self.timers[index], Time::from(first as u32));
+                let time_left = timer.time_left(self.clock.now()) as u64;
+                timer.deadline = if seconds == 0 { NEVER } else { self.clock.after(seconds * SECOND) };
+                timer.interval = 0;
+                Action::Return(time_left.div_ceil(SECOND as u64) as i64)
+            }
+        }
+    }
+
+    pub(super) fn use_timer(&mut self, call: &Call) -> Action {
+        let [id, second, new, old, ..] = call.arguments;
+        let name = match call.number {
+            Sysno::timerfd_settime | Sysno::timerfd_gettime => Name::Descriptor(id as i32),
+            _ => Name::Posix(id as i32),
+        };
+        let Some(index) = self.find_timer(call, name) else {
+            return self.allow_unsimulated(call.number.name()); // such as a duplicate of the descriptor
+        };
+        match call.number {
+            Sysno::timer_delete => {
+                self.timers.remove(index);
+                Action::Execute
+            }
+            Sysno::timer_gettime | Sysno::timerfd_gettime => self.swap_setting(call, index, 0, second, false),
+            _ => self.swap_setting(call, index, new, old, second as i32 & libc::TIMER_ABSTIME != 0),
+        }
+    }
+
+    /// Writes a timer's setting to the address `old`, and takes the one at `new`. Either may be null.
+    fn swap_setting(&mut self, call: &Call, index: usize, new: u64, old: u64, is_absolute: bool) -> Action {
+        let timer = &mut self.timers[index];
+        let unit = if timer.name == Name::Alarm { TIMEVAL } else { TIMESPEC };
+        let previous = [timer.interval, timer.time_left(self.clock.now())].map(|time| split_time(time, unit));
+        if new != 0 {
+            timer.interval = read_time(call.thread, new, unit).max(0);
+            timer.deadline = match read_time(call.thread, new + 16, unit) {
+                ..=0 => NEVER,
+                value if is_absolute => self.clock.time_of(timer.clock, value),
+                value => self.clock.after(value),
+            };
+            match &mut timer.notification {
+                Notification::Counter(file) if os::is_ready(file, libc::POLLIN) => {
+                    _ = file.read_exact(&mut [0; 8])
+                }
+                _ => {}
+            }
+        }
+        call.thread.write_words(old, previous.as_flattened());
+        Action::Return(0)
+    }
+
+    fn find_timer(&self, call: &Call, name: Name) -> Option<usize> {
+        let process = self.threads[call.thread].process;
+        self.timers.iter().position(|timer| (timer.process, timer.name) == (process, name))
+    }
+
+    /// Adds a timer that is not armed, and returns its index. It replaces one whose descriptor was closed.
+    fn add_timer(&mut self, call: &Call, name: Name, clock: i32, notification: Notification) -> usize {
+        let process = self.threads[call.thread].process;
+        self.timers.retain(|timer| (timer.process, timer.name) != (process, name));
+        self.timers.push(Timer { process, name, clock, notification, deadline: NEVER, interval: 0 });
+        self.timers.len() - 1
+    }
+}
+
+fn read_sigevent(thread: Tracee, address: u64, timer: i32) -> Notification {
+    let Some([value, signal_and_kind, target]) = thread.read_words(address) else {
+        return Notification::Alarm;
+    };
+    let signal = signal_and_kind as i32;
+    match (signal_and_kind >> 32) as i32 {
+        libc::SIGEV_NONE => Notification::Nothing,
+        libc::SIGEV_THREAD_ID => {
+            Notification::Signal { thread: Some(Tracee(target as i32)), signal, timer, value }
+        }
+        _ => Notification::Signal { thread: None, signal, timer, value },
+    }
+}

@@ -1,0 +1,185 @@
+//! The virtual clock. It is in memory that the program shares, so that most reads need no stop.
+//!
+//! The first shared page has the clock. The second has the code that replaces the vDSO's `clock_gettime`.
+
+use std::ffi::CStr;
+use std::fs::File;
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
+
+use super::os::{check, own};
+use super::tracee::Tracee;
+use crate::util::random::Random;
+
+/// Nanoseconds; as a point in time, since the start of the run.
+pub type Time = i64;
+pub const MICROSECOND: Time = 1_000;
+pub const MILLISECOND: Time = 1_000_000;
+pub const SECOND: Time = 1_000_000_000;
+pub const NEVER: Time = Time::MAX;
+/// The duration of a read of the clock and of a trapped call. If it were 0, polling would never end.
+pub const TICK: Time = MICROSECOND;
+/// The wall clock at the start of a run: 2030-01-01. It is after the custom epochs of id generators.
+const EPOCH: Time = 1_893_456_000 * SECOND;
+/// After this many reads without a stop, the next is a system call, so that another thread can run.
+const UNTRAPPED_READS: i64 = 50;
+const CLOCK_COUNT: usize = 8;
+
+const PAGE_SIZE: u64 = 4096;
+pub const SHARED_SIZE: u64 = 2 * PAGE_SIZE;
+/// The address of the shared pages in the program.
+pub const SHARED_ADDRESS: u64 = 0x6ff0_0000_0000;
+/// The descriptor under which the program inherits them.
+pub const SHARED_DESCRIPTOR: i32 = 63;
+
+#[repr(C)]
+struct Page {
+    now: AtomicI64,
+    reads_left: AtomicI64,
+    /// The value of each clock at time 0, by its id.
+    origins: [AtomicI64; CLOCK_COUNT],
+}
+
+// `clock_gettime(edi, rsi)`, which reads a `Page`. It is only copied, so it is data here.
+std::arch::global_asm!(
+    ".pushsection .rodata",
+    ".globl dscheck_clock_gettime",
+    ".hidden dscheck_clock_gettime",
+    "dscheck_clock_gettime:",
+    "cmp edi, {count}",
+    "jae 2f",
+    "movabs r8, {page}",
+    "dec qword ptr [r8 + 8]",
+    "js 2f",
+    "add qword ptr [r8], {tick}",
+    "mov rax, [r8]",
+    "mov ecx, edi",
+    "add rax, [r8 + 16 + 8 * rcx]",
+    "xor edx, edx",
+    "mov ecx, {second}",
+    "div rcx",
+    "mov [rsi], rax",
+    "mov [rsi + 8], rdx",
+    "xor eax, eax",
+    "ret",
+    "2: mov eax, {call}",
+    "syscall",
+    "ret",
+    ".org dscheck_clock_gettime + 128",
+    ".popsection",
+    count = const CLOCK_COUNT,
+    page = const SHARED_ADDRESS,
+    tick = const TICK,
+    second = const SECOND,
+    call = const libc::SYS_clock_gettime,
+);
+
+unsafe extern "C" {
+    safe static dscheck_clock_gettime: [u8; 128];
+}
+
+pub struct Clock {
+    page: &'static Page,
+    file: File,
+    uptime: Time,
+    wall_offset: Time,
+}
+
+impl Clock {
+    pub fn new() -> io::Result<Clock> {
+        // SAFETY: the descriptors are new, and this process has opened too few files to own the fixed one.
+        // The mapping is never removed, and any bytes are a valid `Page`.
+        unsafe {
+            let original = own("memfd_create", libc::memfd_create(c"clock".as_ptr(), libc::MFD_CLOEXEC))?;
+            let file = own("dup2", libc::dup2(original.as_raw_fd(), SHARED_DESCRIPTOR))?;
+            file.write_all_at(&dscheck_clock_gettime, PAGE_SIZE)?;
+            let (size, access) = (size_of::<Page>(), libc::PROT_READ | libc::PROT_WRITE);
+            let page = libc::mmap(std::ptr::null_mut(), size, access, libc::MAP_SHARED, file.as_raw_fd(), 0);
+            check("mmap", page as i64)?;
+            Ok(Clock { page: &*page.cast(), file, uptime: 0, wall_offset: 0 })
+        }
+    }
+
+    /// Chooses the origin of the monotonic clock, which differs between machines and survives restarts.
+    pub fn boot_once(&mut self, random: &mut Random) {
+        if self.uptime == 0 {
+            self.uptime = 1000 * SECOND + random.below(1000 * SECOND as usize) as Time;
+        }
+    }
+
+    pub fn now(&self) -> Time {
+        self.page.now.load(Relaxed)
+    }
+
+    pub fn after(&self, duration: Time) -> Time {
+        self.now().saturating_add(duration)
+    }
+
+    pub fn advance_to(&self, time: Time) {
+        self.page.now.fetch_max(time, Relaxed);
+    }
+
+    pub fn set_wall_offset(&mut self, offset: Time) {
+        self.wall_offset = offset;
+        for (id, origin) in self.page.origins.iter().enumerate() {
+            origin.store(self.origin(id as i32), Relaxed);
+        }
+    }
+
+    fn origin(&self, id: i32) -> Time {
+        match id {
+            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => EPOCH + self.wall_offset,
+            ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => 0,
+            _ => self.uptime,
+        }
+    }
+
+    /// Returns what the program's clock with this id shows.
+    pub fn read(&self, id: i32) -> Time {
+        self.origin(id) + self.now()
+    }
+
+    /// Returns the time at which the program's clock with this id will show `value`.
+    pub fn time_of(&self, id: i32, value: Time) -> Time {
+        if value == NEVER { NEVER } else { value.saturating_sub(self.origin(id)) }
+    }
+
+    pub fn allow_untrapped_reads(&self) {
+        self.page.reads_left.store(UNTRAPPED_READS, Relaxed);
+    }
+
+    pub fn is_shared_file(&self, file: &File) -> bool {
+        let identify = |file: &File| file.metadata().map(|found| (found.dev(), found.ino())).ok();
+        identify(file) == identify(&self.file)
+    }
+}
+
+/// Redirects the vDSO of a program that has mapped the shared pages. Returns whether that succeeded.
+pub fn patch_vdso(thread: Tracee, vdso: u64) -> bool {
+    // movabs rax, ADDRESS; jmp rax
+    let jump = [&[0x48, 0xb8], &(SHARED_ADDRESS + PAGE_SIZE).to_le_bytes()[..], &[0xff, 0xe0]].concat();
+    // mov eax, NUMBER; syscall; ret
+    let call = |number: i64| [&[0xb8], &(number as u32).to_le_bytes()[..], &[0x0f, 0x05, 0xc3]].concat();
+    // mov rax, -ENOSYS; ret
+    let refuse = [&[0x48, 0xc7, 0xc0], &(-libc::ENOSYS).to_le_bytes()[..], &[0xc3]].concat();
+    let patch = |name, code: &[u8]| find_in_vdso(name).map(|offset| thread.patch_code(vdso + offset, code));
+    let optional = [
+        patch(c"__vdso_gettimeofday", &call(libc::SYS_gettimeofday)),
+        patch(c"__vdso_time", &call(libc::SYS_time)),
+        patch(c"__vdso_getcpu", &call(libc::SYS_getcpu)),
+        patch(c"__vdso_getrandom", &refuse),
+    ];
+    patch(c"__vdso_clock_gettime", &jump) == Some(true) && !optional.contains(&Some(false))
+}
+
+/// Returns the offset of a function in the vDSO, which has the same layout in every process.
+fn find_in_vdso(name: &CStr) -> Option<u64> {
+    // SAFETY: both names are C strings, and nothing is loaded or called.
+    unsafe {
+        let vdso = libc::dlopen(c"linux-vdso.so.1".as_ptr(), libc::RTLD_NOW | libc::RTLD_NOLOAD);
+        let address = libc::dlsym(vdso.as_mut()?, name.as_ptr()) as u64;
+        address.checked_sub(libc::getauxval(libc::AT_SYSINFO_EHDR))
+    }
+}

@@ -1,0 +1,51 @@
+//! The seccomp filter. It lets a list of known system calls through, and stops the thread at all others.
+
+use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use syscalls::Sysno::{self, *};
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+/// The calls that do not wait, and whose result follows from what the program did before and from its files.
+#[rustfmt::skip]
+const DETERMINISTIC: &[Sysno] = &[
+    // memory
+    brk, mmap, munmap, mremap, mprotect, madvise, mincore, mlock, munlock, membarrier, memfd_create,
+    pkey_alloc, pkey_free, pkey_mprotect, get_mempolicy, mbind,
+    // files and descriptors
+    close, close_range, dup, dup2, dup3, pipe, pipe2, eventfd, eventfd2, epoll_create, epoll_create1,
+    epoll_ctl, lseek, pread64, preadv, readahead, fadvise64, stat, fstat, lstat, newfstatat, statx, statfs,
+    fstatfs, access, faccessat, faccessat2, readlink, readlinkat, getdents, getdents64, getcwd, chdir,
+    fchdir, chmod, fchmod, fchmodat, chown, fchown, fchownat, umask, utimensat, getxattr, lgetxattr,
+    fgetxattr, listxattr, llistxattr, flistxattr,
+    // sockets
+    socketpair, getsockname, getpeername, getsockopt, setsockopt, listen, shutdown,
+    // processes; ptrace reports those that create or end one
+    clone, clone3, fork, vfork, execve, execveat, exit_group, arch_prctl, prctl, set_tid_address,
+    set_robust_list, getpid, gettid, getppid, getpgid, getpgrp, setpgid, getsid, setsid, getuid, geteuid,
+    getgid, getegid, getresuid, getresgid, getgroups, capget, getrlimit, setrlimit, prlimit64, getpriority,
+    setpriority, sched_getparam, sched_getscheduler, sched_setscheduler, sched_get_priority_min,
+    sched_get_priority_max, pidfd_open, uname, clock_getres,
+    // signals
+    rt_sigaction, rt_sigprocmask, rt_sigpending, rt_sigreturn, sigaltstack, restart_syscall,
+];
+
+pub fn build() -> Vec<sock_filter> {
+    let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
+    let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
+    let skip_if_equal = |value: u32, count: usize| sock_filter {
+        jt: count.try_into().expect("a jump has at most 255 instructions"),
+        ..statement(BPF_JMP | BPF_JEQ, value)
+    };
+    let mut program = vec![
+        load(std::mem::offset_of!(libc::seccomp_data, arch)),
+        skip_if_equal(AUDIT_ARCH_X86_64, 1),
+        statement(BPF_RET, libc::SECCOMP_RET_KILL_PROCESS),
+        load(std::mem::offset_of!(libc::seccomp_data, nr)),
+    ];
+    for (index, call) in DETERMINISTIC.iter().enumerate() {
+        program.push(skip_if_equal(call.id() as u32, DETERMINISTIC.len() - index));
+    }
+    program.push(statement(BPF_RET, libc::SECCOMP_RET_TRACE));
+    program.push(statement(BPF_RET, libc::SECCOMP_RET_ALLOW));
+    program
+}

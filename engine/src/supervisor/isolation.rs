@@ -1,0 +1,106 @@
+//! Gives a node its own process ids, network and temporary folders, and makes all other files read-only.
+//!
+//! This keeps nodes and runs from affecting each other. It is not a sandbox for hostile programs.
+
+use std::ffi::{CStr, CString};
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use super::os::{self, check};
+use crate::util::random::Random;
+
+const TMPFS_OPTIONS: &CStr = c"size=1g,mode=1777";
+
+/// Enters new namespaces. The next child of this process is process 1 in them.
+pub fn enter_namespaces() -> io::Result<()> {
+    let namespaces = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWNET;
+    // SAFETY: these calls take no pointer.
+    unsafe {
+        if libc::unshare(namespaces) == 0 {
+            return Ok(());
+        }
+        let (user, group) = (libc::geteuid(), libc::getegid());
+        check("unshare", libc::unshare(namespaces | libc::CLONE_NEWUSER))?;
+        fs::write("/proc/self/setgroups", "deny")?;
+        fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+        fs::write("/proc/self/gid_map", format!("{group} {group} 1"))
+    }
+}
+
+/// As process 1 of the new namespaces, replaces each of `folders` by an empty one.
+///
+/// `visible` are the entries of those folders that stay, read-only, because the program is among them.
+pub fn set_up_namespaces(folders: &[PathBuf], visible: &[PathBuf]) -> io::Result<()> {
+    if std::process::id() != 1 {
+        return Err(io::Error::other("this process is not in namespaces of its own"));
+    }
+    let none = Path::new("none");
+    mount(none, Path::new("/"), c"", libc::MS_REC | libc::MS_PRIVATE, c"")?;
+    make_all_read_only()?;
+    mount(none, Path::new("/proc"), c"proc", libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC, c"")?;
+    // Runtimes size their heaps and thread pools by the limits there. The folder need not exist.
+    _ = mount(none, Path::new("/sys/fs/cgroup"), c"tmpfs", libc::MS_RDONLY, c"");
+    let open = |path| File::options().read(true).custom_flags(libc::O_PATH).open(path).ok();
+    let originals: Vec<_> = visible.iter().filter_map(|path| Some((path, open(path)?))).collect();
+    for folder in folders {
+        mount(none, folder, c"tmpfs", 0, TMPFS_OPTIONS)?;
+    }
+    for (path, original) in originals {
+        if original.metadata()?.is_dir() {
+            fs::create_dir(path)?;
+        } else {
+            File::create_new(path)?;
+        }
+        mount(&os::link_to(&original), path, c"", libc::MS_BIND | libc::MS_REC, c"")?;
+    }
+    start_loopback()
+}
+
+/// Makes process ids differ between nodes, as they do on one host. Not every kernel has this setting.
+pub fn choose_next_process_id(random: &mut Random) {
+    _ = fs::write("/proc/sys/kernel/ns_last_pid", (1000 + random.below(29_000)).to_string());
+}
+
+fn mount(source: &Path, target: &Path, kind: &CStr, flags: u64, options: &CStr) -> io::Result<()> {
+    let source = CString::new(source.as_os_str().as_bytes())?;
+    let target = CString::new(target.as_os_str().as_bytes())?;
+    // SAFETY: all pointers are to C strings.
+    let result = unsafe {
+        libc::mount(source.as_ptr(), target.as_ptr(), kind.as_ptr(), flags, options.as_ptr().cast())
+    };
+    check("mount", result).map(drop)
+}
+
+fn make_all_read_only() -> io::Result<()> {
+    let change =
+        libc::mount_attr { attr_set: libc::MOUNT_ATTR_RDONLY, attr_clr: 0, propagation: 0, userns_fd: 0 };
+    let (root, size) = (c"/".as_ptr(), size_of_val(&change));
+    // SAFETY: the pointers are to a C string and to a value of the given size.
+    let result = unsafe {
+        libc::syscall(
+            libc::SYS_mount_setattr,
+            libc::AT_FDCWD,
+            root,
+            libc::AT_RECURSIVE,
+            &raw const change,
+            size,
+        )
+    };
+    check("mount_setattr", result).map(drop)
+}
+
+/// Lets a node listen on localhost, as a profiler or a metrics endpoint does.
+fn start_loopback() -> io::Result<()> {
+    // SAFETY: the descriptor is new, and all zeros are a valid request.
+    unsafe {
+        let socket = os::own("socket", libc::socket(libc::AF_INET, libc::SOCK_DGRAM, 0))?;
+        let mut request: libc::ifreq = std::mem::zeroed();
+        request.ifr_name[..2].copy_from_slice(&[b'l' as _, b'o' as _]);
+        request.ifr_ifru.ifru_flags = libc::IFF_UP as i16;
+        check("ioctl", libc::ioctl(socket.as_raw_fd(), libc::SIOCSIFFLAGS as _, &raw const request)).map(drop)
+    }
+}

@@ -1,0 +1,142 @@
+//! Starts the program's first process, and removes the kernel's sources of variation after each `exec`.
+
+use std::ffi::{CString, c_char};
+use std::io;
+use std::ptr::{null, null_mut};
+
+use super::clock::{self, SHARED_ADDRESS, SHARED_DESCRIPTOR, SHARED_SIZE};
+use super::os::check;
+use super::streams::Streams;
+use super::thread::SYSCALL_INSTRUCTION;
+use super::tracee::{self, Stop, Tracee};
+use super::{Supervisor, filter};
+
+const CODE_SEGMENT_64_BIT: u64 = 0x33;
+
+/// Starts a traced process, and returns it stopped in `exec`.
+pub fn spawn(command: &[CString], environment: &[CString], streams: &Streams) -> io::Result<Tracee> {
+    // SAFETY: this process has one thread, so the child may run any code.
+    let child = unsafe {
+        check("personality", libc::personality(libc::ADDR_NO_RANDOMIZE as u64))?;
+        Tracee(check("fork", libc::fork())? as i32)
+    };
+    if child.0 == 0 {
+        execute(command, environment, streams.program_ends());
+    }
+    child.seize().inspect_err(|_| child.signal_process(libc::SIGKILL))?;
+    streams.send_start_byte()?;
+    loop {
+        match tracee::wait()? {
+            Some((_, Stop::Exec)) => return Ok(child),
+            Some((_, Stop::Exit(errno))) => return Err(io::Error::from_raw_os_error(errno)),
+            Some((_, Stop::Signal(signal))) => child.resume(signal),
+            Some(_) => child.resume(0),
+            None => {}
+        }
+    }
+}
+
+/// In the child, waits until it is traced and executes the program. After an error it exits with `errno`.
+fn execute(command: &[CString], environment: &[CString], streams: [i32; 3]) -> ! {
+    let pointers = |words: &[CString]| -> Vec<*const c_char> {
+        words.iter().map(|word| word.as_ptr()).chain([null()]).collect()
+    };
+    let (command, environment) = (pointers(command), pointers(environment));
+    let mut instructions = filter::build();
+    let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
+    let mut start_byte = 0u8;
+    // SAFETY: all pointers are to local values, and both lists end with a null pointer.
+    unsafe {
+        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL as u64);
+        libc::setsid();
+        libc::setrlimit(libc::RLIMIT_CORE, &libc::rlimit { rlim_cur: 0, rlim_max: 0 });
+        libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), null_mut());
+        for signal in 1..libc::SIGRTMIN() {
+            libc::signal(signal, libc::SIG_DFL);
+        }
+        for (target, source) in (0..).zip(streams) {
+            libc::dup2(source, target);
+        }
+        if libc::read(0, (&raw mut start_byte).cast(), 1) == 1
+            && libc::prctl(libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV as u64) == 0
+            && libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1u64, 0u64, 0u64, 0u64) == 0
+            && libc::prctl(libc::PR_SET_SECCOMP, libc::SECCOMP_MODE_FILTER as u64, &raw const filter) == 0
+        {
+            libc::execve(command[0], command.as_ptr(), environment.as_ptr());
+        }
+        libc::_exit(*libc::__errno_location())
+    }
+}
+
+impl Supervisor {
+    /// Completes `exec`, seeds the random bytes that the kernel passes, and redirects the vDSO.
+    pub(super) fn prepare_new_image(&mut self, thread: Tracee) -> io::Result<()> {
+        thread.resume_to_call_boundary();
+        self.wait_for_stop(thread)?;
+        if thread.registers().cs != CODE_SEGMENT_64_BIT {
+            return Err(io::Error::other("32-bit programs cannot be simulated; use --real-time"));
+        }
+        let mut entry = find_auxiliary_vector(thread).ok_or(io::Error::other("its memory cannot be read"))?;
+        while let Some([key, value]) = thread.read_words(entry) {
+            match key as u64 {
+                libc::AT_NULL => break,
+                libc::AT_RANDOM => _ = self.write_entropy(thread, value as u64, 16),
+                libc::AT_SYSINFO_EHDR => {
+                    let is_patched = self.map_clock(thread)? && clock::patch_vdso(thread, value as u64);
+                    if !is_patched {
+                        thread.write_words(entry, &[libc::AT_IGNORE as i64]); // each read is then a system call
+                    }
+                }
+                _ => {}
+            }
+            entry += 16;
+        }
+        Ok(())
+    }
+
+    /// Makes the thread map the shared pages. Returns false if it has not inherited their descriptor.
+    fn map_clock(&mut self, thread: Tracee) -> io::Result<bool> {
+        let inherited = self.threads[thread].duplicate(SHARED_DESCRIPTOR as u64);
+        let original = thread.registers();
+        let code = thread.read(original.rip, SYSCALL_INSTRUCTION.len());
+        if !inherited.is_ok_and(|file| self.clock.is_shared_file(&file))
+            || !thread.patch_code(original.rip, &SYSCALL_INSTRUCTION)
+        {
+            return Ok(false);
+        }
+        thread.set_registers(&libc::user_regs_struct {
+            rax: libc::SYS_mmap as u64,
+            rdi: SHARED_ADDRESS,
+            rsi: SHARED_SIZE,
+            rdx: (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64,
+            r10: (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64,
+            r8: SHARED_DESCRIPTOR as u64,
+            r9: 0,
+            ..original
+        });
+        let mut boundaries = 0; // the entry and the exit of the call
+        while boundaries < 2 {
+            thread.resume_to_call_boundary();
+            match self.wait_for_stop(thread)? {
+                Stop::Signal(signal) => self.threads[thread].next_signal = signal,
+                Stop::Interrupt => {}
+                _ => boundaries += 1,
+            }
+        }
+        let address = thread.registers().rax;
+        thread.patch_code(original.rip, &code);
+        thread.set_registers(&original);
+        Ok(address == SHARED_ADDRESS)
+    }
+}
+
+/// A new stack has the number of arguments, the arguments, 0, the environment, 0, and the auxiliary vector.
+fn find_auxiliary_vector(thread: Tracee) -> Option<u64> {
+    let stack = thread.registers().rsp;
+    let [argument_count] = thread.read_words(stack)?;
+    let mut address = stack + 8 * (argument_count as u64 + 2);
+    while thread.read_words(address)? != [0] {
+        address += 8;
+    }
+    Some(address + 8)
+}

@@ -1,0 +1,151 @@
+//! Runs one unmodified program in virtual time, one thread at a time. See docs/design/supervisor.md.
+//!
+//! * `filter` stops a thread at each system call that is not known to be deterministic;
+//! * `calls` answers the call, lets the kernel execute it, or makes the thread wait;
+//! * `scheduler` chooses the next thread, and advances the `clock` when all of them wait;
+//! * `processes` follows the starts and ends of threads;
+//! * `disk` keeps what would survive a power loss.
+//!
+//! A supervisor waits for any child and uses `SIGALRM`, so it needs a single-threaded process of its own.
+
+mod calls;
+mod clock;
+mod disk;
+mod filter;
+pub mod isolation;
+mod launch;
+mod os;
+mod processes;
+mod scheduler;
+mod streams;
+mod thread;
+mod tracee;
+mod watchdog;
+
+use std::collections::BTreeSet;
+use std::ffi::CString;
+use std::io;
+use std::path::PathBuf;
+
+use crate::util::random::Random;
+use calls::timers::Timer;
+use clock::{Clock, Time};
+use disk::Disk;
+use scheduler::Schedule;
+pub use streams::Chunk;
+use streams::Streams;
+use thread::{Thread, Threads};
+use tracee::Tracee;
+use watchdog::Watchdog;
+
+/// What a program did that the simulation does not cover.
+#[derive(Default, PartialEq)]
+pub struct Caveats {
+    pub system_calls: BTreeSet<String>,
+    pub syncs: BTreeSet<String>,
+    pub outside_files: BTreeSet<String>,
+    pub was_preempted: bool,
+}
+
+/// What the program did in one call of `Supervisor::run`.
+pub struct Turn {
+    pub time: Time,
+    pub wake_time: Option<Time>,
+    pub output: Vec<Chunk>,
+    pub log: Vec<Chunk>,
+    pub exit_status: Option<i32>,
+    pub caveats: Caveats,
+}
+
+pub struct Supervisor {
+    is_isolated: bool,
+    clock: Clock,
+    disk: Disk,
+    watchdog: Watchdog,
+    caveats: Caveats,
+    streams: Streams,
+    threads: Threads,
+    /// New threads whose first stop was reported before their creation.
+    early_threads: Vec<Tracee>,
+    timers: Vec<Timer>,
+    schedule: Schedule,
+    entropy: Random,
+    /// The process that `start` created. Its end is the end of the program.
+    root: Option<Tracee>,
+    exit_status: Option<i32>,
+}
+
+impl Supervisor {
+    /// Creates a supervisor whose programs have `folders` as their disk.
+    pub fn new(folders: Vec<PathBuf>, is_isolated: bool) -> io::Result<Supervisor> {
+        os::become_subreaper()?;
+        Ok(Supervisor {
+            is_isolated,
+            clock: Clock::new()?,
+            disk: Disk::new(folders),
+            watchdog: Watchdog::start(),
+            caveats: Caveats::default(),
+            streams: Streams::new()?,
+            threads: Threads::default(),
+            early_threads: Vec::new(),
+            timers: Vec::new(),
+            schedule: Schedule::new(0),
+            entropy: Random::new(0, 0),
+            root: None,
+            exit_status: None,
+        })
+    }
+
+    /// Starts a program in the current directory, and stops it before its first instruction.
+    pub fn start(&mut self, command: &[CString], environment: &[CString], seed: u64) -> io::Result<()> {
+        self.kill();
+        self.exit_status = None;
+        self.entropy = Random::new(seed, 0);
+        self.schedule = Schedule::new(self.entropy.bits());
+        self.clock.boot_once(&mut self.entropy);
+        self.streams = Streams::new()?;
+        if self.is_isolated {
+            isolation::choose_next_process_id(&mut self.entropy);
+        }
+        let root = launch::spawn(command, environment, &self.streams)?;
+        self.root = Some(root);
+        self.threads.push(Thread::first_of_process(root)?);
+        self.threads[root].duplicate(0)?; // some containers allow ptrace, but not this
+        self.prepare_new_image(root)
+    }
+
+    /// Appends `input` to the program's standard input, and runs it while it has work to do by `until`.
+    pub fn run(
+        &mut self,
+        now: Time,
+        until: Time,
+        clock_offset: Time,
+        input: &[u8],
+        stop_at_output: bool,
+    ) -> io::Result<Turn> {
+        self.clock.advance_to(now);
+        self.clock.set_wall_offset(clock_offset);
+        self.streams.begin_turn(input, stop_at_output);
+        self.schedule.begin_turn(now);
+        let wake_time = self.run_threads(until)?;
+        let (output, log) = self.streams.take_chunks();
+        let caveats = std::mem::take(&mut self.caveats);
+        Ok(Turn { time: self.clock.now(), wake_time, output, log, exit_status: self.exit_status, caveats })
+    }
+
+    /// Kills all of the program's processes, and waits for their end.
+    pub fn kill(&mut self) {
+        for thread in self.threads.take_all() {
+            thread.process.signal_process(libc::SIGKILL);
+        }
+        self.timers.clear();
+        self.early_threads.clear();
+        tracee::reap_all();
+    }
+
+    /// Kills the program, discards what it has not synced, and returns the number of files that changed.
+    pub fn lose_power(&mut self) -> io::Result<usize> {
+        self.kill();
+        self.disk.lose_power()
+    }
+}

@@ -1,0 +1,64 @@
+//! Safe wrappers for system calls of the supervisor itself that the standard library lacks.
+
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::path::PathBuf;
+
+/// Turns the result -1 into an error that names the call.
+pub fn check(call: &str, result: impl Into<i64>) -> io::Result<i64> {
+    match result.into() {
+        -1 => {
+            let error = io::Error::last_os_error();
+            Err(io::Error::new(error.kind(), format!("{call} failed: {error}")))
+        }
+        result => Ok(result),
+    }
+}
+
+/// Takes ownership of the descriptor that a call returned.
+///
+/// # Safety
+/// `result` is -1 or a descriptor that has no other owner.
+pub unsafe fn own(call: &str, result: impl Into<i64>) -> io::Result<File> {
+    Ok(unsafe { File::from_raw_fd(check(call, result)? as RawFd) })
+}
+
+/// Returns the read end and the write end of a new pipe.
+pub fn pipe() -> io::Result<(File, File)> {
+    let mut ends = [0; 2];
+    // SAFETY: the call fills the array with two new descriptors.
+    unsafe {
+        check("pipe2", libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC))?;
+        Ok((File::from_raw_fd(ends[0]), File::from_raw_fd(ends[1])))
+    }
+}
+
+/// Returns whether one of `poll`'s events, an error or the end of the file is pending.
+pub fn is_ready(file: &File, events: i16) -> bool {
+    let mut entry = libc::pollfd { fd: file.as_raw_fd(), events, revents: 0 };
+    // SAFETY: the pointer is to one entry. The call is interrupted only if nothing is pending.
+    unsafe { libc::poll(&mut entry, 1, 0) > 0 }
+}
+
+pub fn is_blocking(file: &File) -> bool {
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) & libc::O_NONBLOCK == 0 }
+}
+
+/// Returns the offset of the next data (`SEEK_DATA`) or hole (`SEEK_HOLE`) of a sparse file.
+pub fn seek(file: &File, offset: u64, whence: i32) -> Option<u64> {
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::lseek(file.as_raw_fd(), offset as i64, whence) }.try_into().ok()
+}
+
+/// Returns a symbolic link to an open file. It works even if the file has been renamed or hidden.
+pub fn link_to(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
+}
+
+/// Makes this process the parent of its orphaned descendants, so that it can reap them.
+pub fn become_subreaper() -> io::Result<()> {
+    // SAFETY: the call takes no pointer.
+    check("prctl", unsafe { libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1u64) }).map(drop)
+}

@@ -1,0 +1,123 @@
+//! Follows the starts and ends of threads and processes.
+//!
+//! The kernel ends the threads of a process concurrently. The supervisor waits until all of them are gone
+//! before it runs another, so that the program cannot observe their order.
+
+use std::io;
+
+use super::Supervisor;
+use super::thread::{Event, State, Thread};
+use super::tracee::{self, Stop, Tracee};
+
+impl Supervisor {
+    /// Waits until the running thread stops or ends.
+    pub(super) fn wait_for_stop(&mut self, id: Tracee) -> io::Result<Stop> {
+        self.watchdog.reset();
+        let mut ended = Vec::new();
+        let stop = loop {
+            match tracee::wait()? {
+                // A thread that calls `exec` takes the id of its process.
+                Some((thread, stop)) if thread == id || stop == Stop::Exec => break stop,
+                Some((thread, Stop::Exit(status))) => ended.push((thread, status)),
+                Some((thread, _)) => self.early_threads.push(thread),
+                None => {
+                    if let Some(used) = self.watchdog.check(&mut self.threads[id]) {
+                        self.threads[id].stalled_until = self.clock.after(used);
+                        self.caveats.was_preempted = true;
+                    }
+                }
+            }
+        };
+        if let Stop::Exit(status) = stop {
+            ended.push((id, status));
+        }
+        for (thread, status) in ended {
+            self.remove_thread(thread, status);
+        }
+        Ok(stop)
+    }
+
+    /// Waits until a dying thread is gone. The first thread of a process is reported last.
+    pub(super) fn wait_for_end(&mut self, id: Tracee) -> io::Result<()> {
+        while self.threads.get(id).is_some() {
+            if let Some((thread, Stop::Exit(status))) = tracee::wait()? {
+                self.remove_thread(thread, status);
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for the end of each process that has just received `SIGKILL`.
+    pub(super) fn reap_killed(&mut self) -> io::Result<()> {
+        let killed = self.threads.iter().filter(|thread| !thread.id.is_stopped());
+        let processes: Vec<Tracee> = killed.map(|thread| thread.process).collect();
+        processes.into_iter().try_for_each(|process| self.wait_for_end(process))
+    }
+
+    /// Registers the thread or process that `parent` has just created.
+    pub(super) fn add_child(&mut self, parent: Tracee) -> io::Result<Tracee> {
+        let child = parent.new_child();
+        let parent = &self.threads[parent];
+        let is_thread = child.belongs_to(parent.process);
+        self.threads.push(if is_thread { parent.sibling(child) } else { Thread::first_of_process(child)? });
+        if !std::mem::take(&mut self.early_threads).contains(&child) {
+            self.wait_for_stop(child)?;
+        }
+        Ok(child)
+    }
+
+    pub(super) fn handle_exec(&mut self, process: Tracee) -> io::Result<()> {
+        self.threads.remove_if(|thread| thread.process == process);
+        self.threads.push(Thread::first_of_process(process)?);
+        self.release_vfork_parent(process);
+        self.prepare_new_image(process)
+    }
+
+    /// Executes `exit`, which ends one thread.
+    ///
+    /// The first thread of a process is kept until the end, because its descriptors are reached through it.
+    pub(super) fn exit_thread(&mut self, id: Tracee) -> io::Result<()> {
+        let process = self.threads[id].process;
+        if id == process {
+            self.threads[id].state = State::Finished;
+        } else {
+            id.resume(0);
+            self.wait_for_end(id)?;
+            self.wake_changed_futexes(); // the kernel has cleared the word that `pthread_join` waits for
+        }
+        let is_alive =
+            |thread: &Thread| thread.process == process && !matches!(thread.state, State::Finished);
+        if !self.threads.iter().any(is_alive) {
+            process.resume(0);
+            self.wait_for_end(process)?;
+        }
+        Ok(())
+    }
+
+    fn remove_thread(&mut self, id: Tracee, status: i32) {
+        let is_process = self.threads.get(id).is_some_and(|thread| thread.process == id);
+        self.threads.remove_if(|thread| thread.id == id);
+        if !is_process {
+            return;
+        }
+        if self.root == Some(id) {
+            self.exit_status = Some(status);
+        }
+        self.timers.retain(|timer| timer.process != id);
+        self.release_vfork_parent(id);
+        self.expect_signal(None); // SIGCHLD
+        for thread in self.threads.iter_mut() {
+            if thread.wait().is_some_and(|wait| matches!(wait.event, Event::Retry)) {
+                thread.state = State::Ready;
+            }
+        }
+    }
+
+    fn release_vfork_parent(&mut self, child: Tracee) {
+        for thread in self.threads.iter_mut() {
+            if matches!(thread.state, State::InVfork(awaited) if awaited == child) {
+                thread.state = State::Ready;
+            }
+        }
+    }
+}

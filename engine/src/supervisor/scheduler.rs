@@ -1,0 +1,136 @@
+//! Chooses which thread runs, and for how long. All other threads are stopped meanwhile.
+
+use std::io;
+
+use super::Supervisor;
+use super::clock::{MICROSECOND, MILLISECOND, NEVER, TICK, Time};
+use super::thread::State;
+use super::tracee::{Stop, Tracee};
+use crate::util::random::Random;
+
+/// Every turn lasts at least this long, so that it makes progress.
+const MIN_TURN: Time = 200 * MICROSECOND;
+const SWITCH_ONE_IN: usize = 8;
+/// Each start of a program draws one of these. Without stalls, handlers would be too short to overlap.
+const STALL_ONE_IN: [usize; 3] = [20, 100, 1000];
+const MAX_STALL: Time = 10 * MILLISECOND;
+/// A thread that polls more often than this without waiting is in a busy loop, and is slowed down.
+const FAST_POLLS: i64 = 20;
+const MAX_POLL_INTERVAL: Time = MILLISECOND;
+
+/// The seeded choices of the scheduler.
+pub struct Schedule {
+    seed: u64,
+    random: Random,
+    stall_one_in: usize,
+}
+
+impl Schedule {
+    pub fn new(seed: u64) -> Schedule {
+        let mut random = Random::new(seed, 0);
+        Schedule { seed, stall_one_in: random.pick(&STALL_ONE_IN), random }
+    }
+
+    /// Restarts the random numbers, so that a step that shrinking removes does not change later turns.
+    pub fn begin_turn(&mut self, time: Time) {
+        self.random = Random::new(self.seed, time as u64);
+    }
+
+    pub fn draw_duration(&mut self, limit: Time) -> Time {
+        self.random.below(limit as usize) as Time
+    }
+
+    fn draw_stall(&mut self) -> Option<Time> {
+        self.random.one_in(self.stall_one_in).then(|| {
+            let limit = MAX_STALL >> self.random.below(10);
+            self.draw_duration(limit)
+        })
+    }
+}
+
+impl Supervisor {
+    /// Runs threads until none has work by `until`. Returns the time at which one has work again.
+    pub(super) fn run_threads(&mut self, until: Time) -> io::Result<Option<Time>> {
+        let until = until.max(self.clock.after(MIN_TURN));
+        let mut ready = Vec::new();
+        while self.exit_status.is_none() {
+            self.streams.feed_input()?;
+            let now = self.clock.now();
+            let mut next_time = self.fire_timers();
+            ready.clear();
+            for thread in self.threads.iter() {
+                let time = thread.ready_time().max(now);
+                next_time = next_time.min(time);
+                if time == now {
+                    ready.push(thread.id);
+                }
+            }
+            if next_time > until || self.streams.must_end_turn {
+                return Ok((next_time != NEVER).then_some(next_time));
+            }
+            if ready.is_empty() {
+                self.clock.advance_to(next_time);
+            } else {
+                let chosen = self.schedule.random.pick(&ready);
+                self.run_thread(chosen)?;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Runs a thread until it waits, ends or is switched out.
+    fn run_thread(&mut self, id: Tracee) -> io::Result<()> {
+        loop {
+            match std::mem::take(&mut self.threads[id].state) {
+                State::AtCall => self.handle_call(id)?,
+                State::Waiting(wait) => self.end_wait(*wait)?,
+                _ => self.run_to_next_stop(id)?,
+            }
+            let can_go_on = self.threads.get(id).is_some_and(|thread| {
+                matches!(thread.state, State::Ready | State::AtCall)
+                    && thread.stalled_until <= self.clock.now()
+            });
+            if !can_go_on || self.streams.must_end_turn {
+                return Ok(());
+            }
+            // Stalls before the first output would only make start-up slow.
+            if let Some(duration) = self.schedule.draw_stall().filter(|_| self.streams.has_output) {
+                self.threads[id].stalled_until = self.clock.after(duration);
+                return Ok(());
+            }
+            if self.schedule.random.one_in(SWITCH_ONE_IN) {
+                return Ok(());
+            }
+        }
+    }
+
+    pub(super) fn run_to_next_stop(&mut self, id: Tracee) -> io::Result<()> {
+        let process = self.threads[id].process;
+        self.clock.allow_untrapped_reads();
+        id.resume(std::mem::take(&mut self.threads[id].next_signal));
+        let stop = self.wait_for_stop(id)?;
+        self.clock.advance_to(self.clock.after(TICK));
+        match stop {
+            Stop::CallEntry => {
+                self.threads[id].state = State::AtCall;
+                self.threads[id].spin_time = 0;
+            }
+            Stop::Clone => _ = self.add_child(id)?,
+            Stop::Vfork => self.threads[id].state = State::InVfork(self.add_child(id)?),
+            Stop::Exec => self.handle_exec(process)?,
+            Stop::Signal(libc::SIGSEGV) if self.emulate_cycle_counter(id) => {}
+            Stop::Signal(signal) => self.threads[id].next_signal = signal,
+            Stop::Exit(_) => self.wait_for_end(process)?, // `exit_thread` handles the end of a single thread
+            Stop::CallExit | Stop::Interrupt => {}
+        }
+        Ok(())
+    }
+
+    /// Counts a call that may be part of a busy loop. Such a loop would take too long at one tick a round.
+    pub(super) fn count_poll(&mut self, id: Tracee) {
+        let thread = &mut self.threads[id];
+        thread.poll_count += 1;
+        let excess = (thread.poll_count - FAST_POLLS).max(0);
+        thread.stalled_until = self.clock.after((excess * 10 * MICROSECOND).min(MAX_POLL_INTERVAL));
+    }
+}

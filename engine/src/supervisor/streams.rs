@@ -1,0 +1,124 @@
+//! The program's standard streams.
+//!
+//! All three are pipes, but the supervisor takes output from the memory of the thread that writes it. So a
+//! write never blocks, and its time is known.
+
+use std::collections::VecDeque;
+use std::fs::{File, Metadata};
+use std::io::{self, Write};
+use std::mem::take;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
+
+use super::clock::Time;
+use super::os;
+
+/// A turn ends after this many bytes of output, so that the caller can enforce its own limits.
+const MAX_TURN_BYTES: usize = 1 << 20;
+
+/// The time and the bytes of one write.
+pub type Chunk = (Time, Vec<u8>);
+
+struct Pipe {
+    read_end: File,
+    write_end: File,
+    metadata: Metadata,
+}
+
+impl Pipe {
+    fn new() -> io::Result<Pipe> {
+        let (read_end, write_end) = os::pipe()?;
+        Ok(Pipe { metadata: read_end.metadata()?, read_end, write_end })
+    }
+
+    fn is(&self, file: &Metadata) -> bool {
+        (file.dev(), file.ino()) == (self.metadata.dev(), self.metadata.ino())
+    }
+}
+
+pub struct Streams {
+    stdin: Pipe,
+    stdout: Pipe,
+    stderr: Pipe,
+    /// The input for which the pipe has no space yet.
+    input: VecDeque<u8>,
+    output: Vec<Chunk>,
+    log: Vec<Chunk>,
+    turn_bytes: usize,
+    stop_at_output: bool,
+    pub must_end_turn: bool,
+    /// Whether the program has ever written to its standard output.
+    pub has_output: bool,
+}
+
+impl Streams {
+    pub fn new() -> io::Result<Streams> {
+        Ok(Streams {
+            stdin: Pipe::new()?,
+            stdout: Pipe::new()?,
+            stderr: Pipe::new()?,
+            input: VecDeque::new(),
+            output: Vec::new(),
+            log: Vec::new(),
+            turn_bytes: 0,
+            stop_at_output: false,
+            must_end_turn: false,
+            has_output: false,
+        })
+    }
+
+    /// Returns the descriptors that become the program's 0, 1 and 2.
+    pub fn program_ends(&self) -> [i32; 3] {
+        [&self.stdin.read_end, &self.stdout.write_end, &self.stderr.write_end].map(File::as_raw_fd)
+    }
+
+    /// Sends the byte that a new process reads before it executes the program.
+    pub fn send_start_byte(&self) -> io::Result<()> {
+        (&self.stdin.write_end).write_all(&[0])
+    }
+
+    pub fn begin_turn(&mut self, input: &[u8], stop_at_output: bool) {
+        self.input.extend(input);
+        self.turn_bytes = 0;
+        self.stop_at_output = stop_at_output;
+        self.must_end_turn = false;
+    }
+
+    /// Moves as much input into the pipe as fits.
+    pub fn feed_input(&mut self) -> io::Result<()> {
+        let count = write_what_fits(&self.stdin.write_end, self.input.make_contiguous())?;
+        self.input.drain(..count);
+        Ok(())
+    }
+
+    pub fn is_captured(&self, file: &Metadata) -> bool {
+        self.stdout.is(file) || self.stderr.is(file)
+    }
+
+    /// Records a write to standard output or standard error.
+    pub fn capture(&mut self, file: &Metadata, time: Time, data: Vec<u8>) {
+        self.turn_bytes += data.len();
+        self.must_end_turn |= self.turn_bytes > MAX_TURN_BYTES;
+        if self.stdout.is(file) {
+            self.must_end_turn |= self.stop_at_output && data.contains(&b'\n');
+            self.has_output = true;
+            self.output.push((time, data));
+        } else {
+            self.log.push((time, data));
+        }
+    }
+
+    /// Returns the writes to standard output and to standard error since the last call.
+    pub fn take_chunks(&mut self) -> (Vec<Chunk>, Vec<Chunk>) {
+        (take(&mut self.output), take(&mut self.log))
+    }
+}
+
+/// Writes to a blocking pipe or socket until it is full, and returns the number of bytes.
+pub fn write_what_fits(mut file: &File, data: &[u8]) -> io::Result<usize> {
+    let mut count = 0;
+    while count < data.len() && os::is_ready(file, libc::POLLOUT) {
+        count += file.write(&data[count..data.len().min(count + libc::PIPE_BUF)])?;
+    }
+    Ok(count)
+}

@@ -1,0 +1,223 @@
+//! The supervisor's record of each thread: the system call at which it is stopped, and what it waits for.
+
+use std::fs::File;
+use std::io;
+use std::ops::{Index, IndexMut};
+use std::os::fd::AsRawFd;
+use std::rc::Rc;
+
+use libc::user_regs_struct as Registers;
+use syscalls::Sysno;
+
+use super::clock::{NEVER, Time};
+use super::disk::Snapshot;
+use super::os;
+use super::tracee::Tracee;
+
+/// As the number of a system call, it makes the kernel skip the call.
+const NO_CALL: u64 = u64::MAX;
+pub const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
+
+/// A system call at which a thread is stopped.
+#[derive(Clone, Copy)]
+pub struct Call {
+    pub thread: Tracee,
+    pub number: Sysno,
+    pub arguments: [u64; 6],
+    registers: Registers,
+}
+
+impl Call {
+    pub fn new(thread: Tracee, number: Sysno, registers: Registers) -> Call {
+        let Registers { rdi, rsi, rdx, r10, r8, r9, .. } = registers;
+        Call { thread, number, arguments: [rdi, rsi, rdx, r10, r8, r9], registers }
+    }
+
+    pub fn with_argument(mut self, index: usize, value: u64) -> Call {
+        self.arguments[index] = value;
+        self
+    }
+
+    pub fn with_number(self, number: Sysno) -> Call {
+        Call { number, ..self }
+    }
+
+    /// Puts the number and the arguments into the thread's registers.
+    pub fn load(&self) {
+        let [rdi, rsi, rdx, r10, r8, r9] = self.arguments;
+        let orig_rax = self.number.id() as u64;
+        self.thread.set_registers(&Registers { orig_rax, rdi, rsi, rdx, r10, r8, r9, ..self.registers });
+    }
+
+    /// Makes the call return `result`, with its original arguments in the registers.
+    pub fn finish(&self, result: i64) {
+        self.thread.set_registers(&Registers { orig_rax: NO_CALL, rax: result as u64, ..self.registers });
+    }
+
+    /// Makes the thread repeat the original call when it is resumed.
+    pub fn rewind(&self) {
+        let (rax, rip) = (self.registers.orig_rax, self.registers.rip - SYSCALL_INSTRUCTION.len() as u64);
+        self.thread.set_registers(&Registers { orig_rax: NO_CALL, rax, rip, ..self.registers });
+    }
+}
+
+/// What a system call waits for, besides its deadline and signals.
+pub enum Event {
+    Nothing,
+    Futex {
+        address: u64,
+        value: u32,
+        since: Time,
+    },
+    /// Any of these files has one of its events for `poll`.
+    Descriptors(Vec<(File, i16)>),
+    /// A pipe has space for more of a write that is too large to be atomic.
+    Space {
+        file: File,
+        data: Vec<u8>,
+        written: usize,
+    },
+    /// The snapshots become durable at the deadline.
+    Sync(Vec<Snapshot>),
+    /// A process ends. The call has been rewound, so that it is then tried again.
+    Retry,
+}
+
+pub struct Wait {
+    pub call: Call,
+    pub event: Event,
+    pub deadline: Time,
+}
+
+impl Wait {
+    pub fn has_ready_file(&self) -> bool {
+        match &self.event {
+            Event::Descriptors(files) => files.iter().any(|(file, events)| os::is_ready(file, *events)),
+            Event::Space { file, .. } => os::is_ready(file, libc::POLLOUT),
+            _ => false,
+        }
+    }
+}
+
+#[derive(Default)]
+pub enum State {
+    /// It can be resumed.
+    #[default]
+    Ready,
+    /// It is stopped at a system call that has not been handled yet.
+    AtCall,
+    Waiting(Box<Wait>),
+    /// It is suspended until this child of `vfork` calls `exec` or ends.
+    InVfork(Tracee),
+    /// It is a first thread that has called `exit`. It is kept until the rest of its process has ended.
+    Finished,
+}
+
+pub struct Thread {
+    pub id: Tracee,
+    pub process: Tracee,
+    pidfd: Rc<File>,
+    pub state: State,
+    /// It is not scheduled before this time.
+    pub stalled_until: Time,
+    /// The signal to deliver when it is resumed, or 0.
+    pub next_signal: i32,
+    /// Whether a signal may be pending that would interrupt its wait.
+    pub may_have_signal: bool,
+    /// The number of times that it has polled since it last waited.
+    pub poll_count: i64,
+    /// The real CPU time for which it has been seen to run since its last trapped system call.
+    pub spin_time: i64,
+}
+
+impl Thread {
+    pub fn first_of_process(id: Tracee) -> io::Result<Thread> {
+        Ok(Thread::new(id, id, Rc::new(id.open_pidfd()?)))
+    }
+
+    pub fn sibling(&self, id: Tracee) -> Thread {
+        Thread::new(id, self.process, self.pidfd.clone())
+    }
+
+    fn new(id: Tracee, process: Tracee, pidfd: Rc<File>) -> Thread {
+        Thread {
+            id,
+            process,
+            pidfd,
+            state: State::Ready,
+            stalled_until: 0,
+            next_signal: 0,
+            may_have_signal: false,
+            poll_count: 0,
+            spin_time: 0,
+        }
+    }
+
+    /// Returns the supervisor's own descriptor for one of the thread's open files.
+    pub fn duplicate(&self, descriptor: u64) -> io::Result<File> {
+        let pidfd = self.pidfd.as_raw_fd();
+        // SAFETY: the call takes no pointer, and returns a new descriptor.
+        unsafe { os::own("pidfd_getfd", libc::syscall(libc::SYS_pidfd_getfd, pidfd, descriptor as i32, 0)) }
+    }
+
+    pub fn wait(&self) -> Option<&Wait> {
+        match &self.state {
+            State::Waiting(wait) => Some(wait),
+            _ => None,
+        }
+    }
+
+    /// Returns the time from which it can run, unless another thread or new input wakes it earlier.
+    pub fn ready_time(&self) -> Time {
+        match &self.state {
+            State::Ready | State::AtCall => self.stalled_until,
+            State::Waiting(wait) if self.may_have_signal || wait.has_ready_file() => self.stalled_until,
+            State::Waiting(wait) => wait.deadline.max(self.stalled_until),
+            State::InVfork(_) | State::Finished => NEVER,
+        }
+    }
+}
+
+/// All threads, in the order of their creation. Unlike the order of their ids, that is the same in each run.
+#[derive(Default)]
+pub struct Threads(Vec<Thread>);
+
+impl Threads {
+    pub fn push(&mut self, thread: Thread) {
+        self.0.push(thread);
+    }
+
+    pub fn get(&self, id: Tracee) -> Option<&Thread> {
+        self.iter().find(|thread| thread.id == id)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Thread> {
+        self.0.iter()
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Thread> {
+        self.0.iter_mut()
+    }
+
+    pub fn remove_if(&mut self, condition: impl Fn(&Thread) -> bool) {
+        self.0.retain(|thread| !condition(thread));
+    }
+
+    pub fn take_all(&mut self) -> Vec<Thread> {
+        std::mem::take(&mut self.0)
+    }
+}
+
+impl Index<Tracee> for Threads {
+    type Output = Thread;
+
+    fn index(&self, id: Tracee) -> &Thread {
+        self.get(id).expect("a thread was killed from outside")
+    }
+}
+
+impl IndexMut<Tracee> for Threads {
+    fn index_mut(&mut self, id: Tracee) -> &mut Thread {
+        self.iter_mut().find(|thread| thread.id == id).expect("a thread was killed from outside")
+    }
+}

@@ -1,0 +1,211 @@
+//! Access to a traced thread through ptrace and /proc.
+//!
+//! A request for a thread that has been killed has no effect. The next `wait` reports its end.
+
+use std::fs::{self, File};
+use std::io;
+use std::mem::zeroed;
+
+use libc::user_regs_struct as Registers;
+
+use super::os::{check, own};
+
+/// The id of a thread. A process has the id of its first thread.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Tracee(pub i32);
+
+/// The reason why a thread no longer runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Stop {
+    /// The filter trapped a system call.
+    CallEntry,
+    CallExit,
+    /// It has created a thread or a process.
+    Clone,
+    Vfork,
+    Exec,
+    /// It is new, or was interrupted.
+    Interrupt,
+    /// A signal is about to be delivered.
+    Signal(i32),
+    /// The exit code, or minus the number of a fatal signal.
+    Exit(i32),
+}
+
+/// Waits until any thread stops. Returns `None` if the supervisor received a signal first.
+pub fn wait() -> io::Result<Option<(Tracee, Stop)>> {
+    let mut status = 0;
+    // SAFETY: the pointer is to a local variable.
+    match check("waitpid", unsafe { libc::waitpid(-1, &mut status, libc::__WALL) }) {
+        Ok(id) => Ok(Some((Tracee(id as i32), decode_status(status)))),
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Waits until no child is left.
+pub fn reap_all() {
+    while wait().is_ok() {}
+}
+
+fn decode_status(status: i32) -> Stop {
+    if libc::WIFEXITED(status) {
+        return Stop::Exit(libc::WEXITSTATUS(status));
+    }
+    if libc::WIFSIGNALED(status) {
+        return Stop::Exit(-libc::WTERMSIG(status));
+    }
+    match status >> 16 {
+        0 if libc::WSTOPSIG(status) == libc::SIGTRAP | 0x80 => Stop::CallExit,
+        0 => Stop::Signal(libc::WSTOPSIG(status)),
+        libc::PTRACE_EVENT_SECCOMP => Stop::CallEntry,
+        libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Clone,
+        libc::PTRACE_EVENT_VFORK => Stop::Vfork,
+        libc::PTRACE_EVENT_EXEC => Stop::Exec,
+        _ => Stop::Interrupt,
+    }
+}
+
+// SAFETY, for all blocks below: each pointer into this process is to a live value of the size that the
+// request expects. The kernel checks addresses in the tracee.
+impl Tracee {
+    /// Begins to trace a child and its future descendants. They are killed when this process ends.
+    pub fn seize(self) -> io::Result<()> {
+        let options = libc::PTRACE_O_EXITKILL
+            | libc::PTRACE_O_TRACESECCOMP
+            | libc::PTRACE_O_TRACESYSGOOD
+            | libc::PTRACE_O_TRACECLONE
+            | libc::PTRACE_O_TRACEFORK
+            | libc::PTRACE_O_TRACEVFORK
+            | libc::PTRACE_O_TRACEEXEC;
+        check("ptrace", unsafe { libc::ptrace(libc::PTRACE_SEIZE, self.0, 0u64, options as u64) }).map(drop)
+    }
+
+    /// Resumes the thread, and delivers `signal` unless that is 0.
+    pub fn resume(self, signal: i32) {
+        unsafe { libc::ptrace(libc::PTRACE_CONT, self.0, 0u64, signal as u64) };
+    }
+
+    /// Resumes the thread until it enters or leaves a system call.
+    pub fn resume_to_call_boundary(self) {
+        unsafe { libc::ptrace(libc::PTRACE_SYSCALL, self.0, 0u64, 0u64) };
+    }
+
+    pub fn interrupt(self) {
+        unsafe { libc::ptrace(libc::PTRACE_INTERRUPT, self.0, 0u64, 0u64) };
+    }
+
+    pub fn is_stopped(self) -> bool {
+        let mut message = 0u64;
+        unsafe { libc::ptrace(libc::PTRACE_GETEVENTMSG, self.0, 0u64, &raw mut message) == 0 }
+    }
+
+    /// Returns the new thread, at `Stop::Clone` or `Stop::Vfork`.
+    pub fn new_child(self) -> Tracee {
+        let mut id = 0u64;
+        unsafe { libc::ptrace(libc::PTRACE_GETEVENTMSG, self.0, 0u64, &raw mut id) };
+        Tracee(id as i32)
+    }
+
+    pub fn registers(self) -> Registers {
+        unsafe {
+            let mut registers: Registers = zeroed();
+            libc::ptrace(libc::PTRACE_GETREGS, self.0, 0u64, &raw mut registers);
+            registers
+        }
+    }
+
+    pub fn set_registers(self, registers: &Registers) {
+        unsafe { libc::ptrace(libc::PTRACE_SETREGS, self.0, 0u64, registers as *const Registers) };
+    }
+
+    /// Reads up to `size` bytes. There are fewer if the range is not all mapped.
+    pub fn read(self, address: u64, size: usize) -> Vec<u8> {
+        let mut bytes = vec![0u8; size];
+        let local = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: size };
+        let remote = libc::iovec { iov_base: address as *mut _, iov_len: size };
+        let count = unsafe { libc::process_vm_readv(self.0, &local, 1, &remote, 1, 0) };
+        bytes.truncate(count.max(0) as usize);
+        bytes
+    }
+
+    pub fn read_words<const N: usize>(self, address: u64) -> Option<[i64; N]> {
+        if address == 0 {
+            return None;
+        }
+        let bytes = self.read(address, 8 * N);
+        let word = |index: usize| i64::from_ne_bytes(std::array::from_fn(|byte| bytes[8 * index + byte]));
+        (bytes.len() == 8 * N).then(|| std::array::from_fn(word))
+    }
+
+    pub fn read_u32(self, address: u64) -> Option<u32> {
+        self.read(address, 4).try_into().ok().map(u32::from_ne_bytes)
+    }
+
+    pub fn read_path(self, address: u64) -> String {
+        let bytes = self.read(address, libc::PATH_MAX as usize);
+        String::from_utf8_lossy(bytes.split(|&byte| byte == 0).next().unwrap_or_default()).into_owned()
+    }
+
+    /// Writes to the thread's memory. Does nothing for a null pointer, which omits an optional result.
+    pub fn write(self, address: u64, bytes: &[u8]) {
+        let local = libc::iovec { iov_base: bytes.as_ptr() as *mut _, iov_len: bytes.len() };
+        let remote = libc::iovec { iov_base: address as *mut _, iov_len: bytes.len() };
+        if address != 0 {
+            unsafe { libc::process_vm_writev(self.0, &local, 1, &remote, 1, 0) };
+        }
+    }
+
+    pub fn write_words(self, address: u64, words: &[i64]) {
+        self.write(address, &words.iter().flat_map(|word| word.to_ne_bytes()).collect::<Vec<u8>>());
+    }
+
+    /// Overwrites read-only memory, and returns whether the kernel allowed that.
+    pub fn patch_code(self, address: u64, code: &[u8]) -> bool {
+        (address..).step_by(8).zip(code.chunks(8)).all(|(address, chunk)| unsafe {
+            let mut word = libc::ptrace(libc::PTRACE_PEEKTEXT, self.0, address, 0u64).to_ne_bytes();
+            word[..chunk.len()].copy_from_slice(chunk);
+            libc::ptrace(libc::PTRACE_POKETEXT, self.0, address, u64::from_ne_bytes(word)) == 0
+        })
+    }
+
+    pub fn belongs_to(self, process: Tracee) -> bool {
+        unsafe { libc::syscall(libc::SYS_tgkill, process.0, self.0, 0) == 0 }
+    }
+
+    pub fn signal_process(self, signal: i32) {
+        unsafe { libc::kill(self.0, signal) };
+    }
+
+    /// Sends the signal of a POSIX timer to this process, or to one of its threads.
+    pub fn signal_timer(self, thread: Option<Tracee>, signal: i32, timer: i32, value: i64) {
+        let mut info = [0i64; 16]; // a `siginfo_t`, whose fields for timers `libc` does not expose
+        info[..4].copy_from_slice(&[signal.into(), libc::SI_TIMER.into(), timer.into(), value]);
+        let info = info.as_ptr();
+        match thread {
+            Some(thread) => unsafe {
+                libc::syscall(libc::SYS_rt_tgsigqueueinfo, self.0, thread.0, signal, info)
+            },
+            None => unsafe { libc::syscall(libc::SYS_rt_sigqueueinfo, self.0, signal, info) },
+        };
+    }
+
+    pub fn open_pidfd(self) -> io::Result<File> {
+        unsafe { own("pidfd_open", libc::syscall(libc::SYS_pidfd_open, self.0, 0)) }
+    }
+
+    /// Returns the real CPU time of this process, in nanoseconds.
+    pub fn cpu_time(self) -> i64 {
+        let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
+        if unsafe { libc::clock_getcpuclockid(self.0, &mut clock) } == 0 {
+            unsafe { libc::clock_gettime(clock, &mut time) };
+        }
+        time.tv_sec * 1_000_000_000 + time.tv_nsec
+    }
+
+    /// Returns a file of /proc, such as "maps". It is empty if the thread has ended.
+    pub fn read_proc(self, name: &str) -> String {
+        String::from_utf8_lossy(&fs::read(format!("/proc/{}/{name}", self.0)).unwrap_or_default())
+            .into_owned()
+    }
+}

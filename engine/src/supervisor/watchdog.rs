@@ -1,0 +1,69 @@
+//! Preempts a thread that does not stop by itself: it spins, or waits in a call that is not simulated.
+//!
+//! Such a thread may be waiting for another one, so it is not a hang. The point of a preemption depends on
+//! real time, so the run may not repeat.
+
+use std::ptr::null_mut;
+
+use super::clock::{MICROSECOND, MILLISECOND, SECOND, Time};
+use super::thread::Thread;
+
+/// The CPU time without a stop after which the first preemption comes. Compilers and start-up need less.
+const FIRST_SLICE: i64 = SECOND;
+/// The CPU time for later preemptions.
+const SLICE: i64 = 5 * MILLISECOND;
+/// After this much CPU time in one loop, virtual time passes `SPEED_UP` times as fast as CPU time.
+const ENDLESS_LOOP: i64 = 3 * SECOND;
+const SPEED_UP: i64 = 50;
+
+pub struct Watchdog {
+    slice: i64,
+    /// The CPU time of the running process at the first alarm since it was resumed.
+    first_sample: Option<i64>,
+}
+
+impl Watchdog {
+    /// Starts a periodic alarm, which interrupts the wait for a thread.
+    pub fn start() -> Watchdog {
+        extern "C" fn do_nothing(_: i32) {}
+        // SAFETY: the handler does nothing, and all zeros are an action without `SA_RESTART`.
+        unsafe {
+            let action =
+                libc::sigaction { sa_sigaction: do_nothing as *const () as usize, ..std::mem::zeroed() };
+            libc::sigaction(libc::SIGALRM, &action, null_mut());
+            libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), null_mut());
+        }
+        set_alarm_interval(FIRST_SLICE / 5);
+        Watchdog { slice: FIRST_SLICE, first_sample: None }
+    }
+
+    pub fn reset(&mut self) {
+        self.first_sample = None;
+    }
+
+    /// Handles an alarm. If it interrupts the thread, it returns the virtual time that the thread has used.
+    pub fn check(&mut self, thread: &mut Thread) -> Option<Time> {
+        let sample = thread.process.cpu_time();
+        let Some(first_sample) = self.first_sample else {
+            self.first_sample = Some(sample);
+            return None;
+        };
+        let used = sample - first_sample;
+        if used < self.slice && !thread.id.read_proc("status").contains("State:\tS") {
+            return None;
+        }
+        thread.id.interrupt();
+        thread.spin_time += used;
+        self.slice = SLICE;
+        self.reset();
+        set_alarm_interval(SLICE / 2);
+        Some(if thread.spin_time > ENDLESS_LOOP { SPEED_UP * SLICE } else { SLICE })
+    }
+}
+
+fn set_alarm_interval(nanoseconds: i64) {
+    let interval = libc::timeval { tv_sec: 0, tv_usec: nanoseconds / MICROSECOND };
+    let timer = libc::itimerval { it_interval: interval, it_value: interval };
+    // SAFETY: the pointer is to a local value.
+    unsafe { libc::syscall(libc::SYS_setitimer, libc::ITIMER_REAL, &raw const timer, 0u64) };
+}

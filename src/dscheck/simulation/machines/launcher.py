@@ -1,0 +1,128 @@
+"""A small process that forks one supervisor for each machine.
+
+Forking it costs a tenth of starting an interpreter, and unlike dscheck's own process it has no threads. It
+runs as `python -I -S launcher.py ENGINE`, and loads nothing of dscheck but the engine.
+
+Its standard input is a Unix socket, over which it receives one connection per machine. The first message on
+a connection is the machine's configuration. Each further one is a method of `Supervisor` and its arguments.
+Each reply is an error message or None, and a result. Every process here ends when its socket is closed.
+"""
+
+from __future__ import annotations
+
+import marshal
+import os
+import resource
+import socket
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from importlib.machinery import ExtensionFileLoader, ModuleSpec
+from types import ModuleType
+from typing import Any, Final
+
+_WORKING_FOLDER: Final = "dscheck-node"
+_LENGTH_BYTES: Final = 4
+
+
+class Connection:
+    """Sends and receives plain values over a stream socket."""
+
+    def __init__(self, stream: socket.socket) -> None:
+        self._stream, self._reader = stream, stream.makefile("rb")
+
+    def send(self, value: Any) -> None:
+        data = marshal.dumps(value)
+        self._stream.sendall(len(data).to_bytes(_LENGTH_BYTES) + data, socket.MSG_NOSIGNAL)
+
+    def receive(self) -> Any:
+        """Return the next value. Raises EOFError if the peer has closed the connection."""
+        return marshal.loads(self._reader.read(int.from_bytes(self._reader.read(_LENGTH_BYTES))))
+
+    def close(self) -> None:
+        """Close the connection, once the peer has done so in response."""
+        with self._stream, self._reader, suppress(OSError):
+            self._stream.shutdown(socket.SHUT_WR)
+            self._reader.read()
+
+
+def _launch_machines(engine: ModuleType) -> None:
+    control = socket.socket(fileno=0)
+    while descriptors := socket.recv_fds(control, 1, 1)[1]:
+        with socket.socket(fileno=descriptors[0]) as stream:
+            stream.set_inheritable(False)
+            _fork(_run_machine, engine, stream)
+        with suppress(ChildProcessError):
+            while os.waitpid(-1, os.WNOHANG)[0]:
+                pass
+    with suppress(ChildProcessError):
+        while True:
+            os.wait()
+
+
+def _fork(function: Callable[..., None], *arguments: object) -> int:
+    """Call a function in a child process, and return the child's id."""
+    if child := os.fork():
+        return child
+    try:
+        function(*arguments)
+    finally:
+        os._exit(0)
+
+
+def _run_machine(engine: ModuleType, stream: socket.socket) -> None:
+    connection = Connection(stream)
+    cores, is_isolated, folders, visible = connection.receive()
+    try:
+        os.sched_setaffinity(0, cores)
+        if is_isolated:
+            engine.enter_namespaces()
+            os.waitpid(_fork(_supervise, engine, connection, True, folders, visible), 0)
+        else:
+            from tempfile import TemporaryDirectory  # slow to import
+
+            with TemporaryDirectory(prefix="dscheck-", dir=folders[0], ignore_cleanup_errors=True) as folder:
+                _supervise(engine, connection, False, [folder], [])
+    except OSError as error:
+        connection.send((str(error), None))
+
+
+def _supervise(
+    engine: ModuleType, connection: Connection, is_isolated: bool, folders: list[str], visible: list[str]
+) -> None:
+    """Reply with the node's folder, and then serve requests until the connection ends or one fails."""
+    try:
+        if is_isolated:
+            engine.set_up_namespaces(folders, visible)
+        os.chdir(folders[0])
+        os.mkdir(_WORKING_FOLDER)
+        os.chdir(_WORKING_FOLDER)
+        supervisor = engine.Supervisor(folders, is_isolated)
+        connection.send((None, folders[0]))
+        try:
+            while True:
+                method, arguments = connection.receive()
+                connection.send((None, getattr(supervisor, method)(*arguments)))
+        finally:
+            supervisor.kill()
+    except (OSError, ValueError) as error:
+        connection.send((str(error), None))
+
+
+def _load_engine(path: str) -> ModuleType:
+    loader = ExtensionFileLoader("_engine", path)
+    engine = loader.create_module(ModuleSpec("_engine", loader, origin=path))
+    loader.exec_module(engine)
+    return engine
+
+
+def _set_limits() -> None:
+    """Make the limits that affect addresses and descriptors independent of the user's shell."""
+    for kind, wanted in ((resource.RLIMIT_STACK, 8 << 20), (resource.RLIMIT_NOFILE, 1 << 14)):
+        _, hard = resource.getrlimit(kind)
+        resource.setrlimit(kind, (wanted if hard == resource.RLIM_INFINITY else min(wanted, hard), hard))
+
+
+if __name__ == "__main__":
+    _set_limits()
+    _launch_machines(_load_engine(sys.argv[1]))

@@ -1,0 +1,180 @@
+"""Machines in virtual time. Each is a connection to a supervisor; see docs/design/supervisor.md."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from tempfile import gettempdir
+from typing import Any, Final
+from weakref import WeakSet
+
+from dscheck import _engine
+from dscheck.common.errors import DscheckError
+from dscheck.simulation.machines import launcher
+from dscheck.simulation.machines.machine import Caveats, Chunk, Host, Machine, Turn
+from dscheck.simulation.machines.program import Program
+
+_PRIVATE_FOLDERS: Final = ("/tmp", "/var/tmp", "/dev/shm")
+"""An isolated machine has its own of each. The first contains the node's working directory."""
+_CODE_PATTERNS: Final = (
+    "*.py",
+    "*.js",
+    "*.mjs",
+    "*.cjs",
+    "*.rb",
+    "*.clj",
+    "*.class",
+    "*.jar",
+    "node_modules",
+)
+_ABSOLUTE_PATH: Final = re.compile(r"""/[^\s:;,"'\0]+""")
+
+
+class UnsupportedError(DscheckError):
+    """The supervisor cannot run on this system. The message is the reason."""
+
+
+class _SupervisorError(DscheckError):
+    def __init__(self, action: str, reason: str) -> None:
+        super().__init__(f"cannot {action}: {reason}")
+        self.reason = reason
+
+
+class SupervisedHost(Host):
+    """Creates supervised machines, isolated if `isolate` is set and the kernel allows it.
+
+    Raises UnsupportedError if programs cannot be supervised at all.
+    """
+
+    is_virtual = True
+
+    def __init__(self, program: Program, *, isolate: bool = True) -> None:
+        if not hasattr(_engine, "Supervisor"):
+            raise UnsupportedError("the supervisor needs Linux on x86-64")
+        self._program = program
+        self._machines: WeakSet[Machine] = WeakSet()
+        self._control, launcher_end = socket.socketpair()
+        with launcher_end:
+            self._launcher = subprocess.Popen(
+                [sys.executable, "-I", "-S", launcher.__file__, _engine.__file__],
+                stdin=launcher_end.fileno(),
+                stdout=subprocess.DEVNULL,
+                start_new_session=True,  # Ctrl-C is for dscheck alone
+            )
+        self._owner = os.getpid()
+        problem = self._configure(is_isolated=isolate)
+        if problem and isolate:
+            problem = self._configure(is_isolated=False)
+        if problem:
+            self.close()
+            raise UnsupportedError(f"this system does not let dscheck trace its own children ({problem})")
+
+    def _configure(self, *, is_isolated: bool) -> str:
+        """Choose the folders, and try to start a program with them. Return why that failed, if it did."""
+        self.is_isolated = is_isolated
+        wanted = filter(os.path.isdir, _PRIVATE_FOLDERS) if is_isolated else [gettempdir()]
+        self._folders = list(dict.fromkeys(map(os.path.realpath, wanted)))
+        self._visible = sorted(set(_find_own_files(self._program, self._folders)))
+        try:
+            with closing(self._connect(Program(("/bin/sh",), {}))) as machine:
+                machine.start(0)
+        except _SupervisorError as error:
+            return error.reason
+        return ""
+
+    def create_machine(self) -> Machine:
+        return self._connect(self._program)
+
+    def _connect(self, program: Program) -> Machine:
+        own_end, supervisor_end = socket.socketpair()
+        with supervisor_end, suppress(OSError):  # if the launcher has ended, the first request reports that
+            socket.send_fds(self._control, [b"."], [supervisor_end.fileno()])
+        configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, self._visible)
+        machine = _SupervisedMachine(program, launcher.Connection(own_end), configuration)
+        self._machines.add(machine)
+        return machine
+
+    def close(self) -> None:
+        if os.getpid() != self._owner:
+            return
+        for machine in self._machines:  # Ctrl-C may have left one open, and the launcher waits for all
+            machine.close()
+        with self._control, suppress(OSError):
+            self._control.shutdown(socket.SHUT_RDWR)
+        self._launcher.wait()
+
+
+class _SupervisedMachine(Machine):
+    def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
+        super().__init__()
+        self._program, self._connection, self._is_closed = program, connection, False
+        try:
+            self._folder: str = self._request("create a machine for a node", configuration)
+        except BaseException:
+            self.close()
+            raise
+
+    def _request(self, action: str, request: object) -> Any:
+        try:
+            self._connection.send(request)
+            error, result = self._connection.receive()
+        except (EOFError, OSError):
+            error = "its supervisor ended unexpectedly; the system may be out of memory or processes"
+        if error:
+            raise _SupervisorError(action, error)
+        return result
+
+    def start(self, seed: int) -> None:
+        variables = {"TMPDIR": self._folder, **self._program.environment}
+        environment = [os.fsencode(f"{name}={value}") for name, value in sorted(variables.items())]
+        command = [os.fsencode(word) for word in self._program.command]
+        self._request(f"start {self._program.command[0]}", ("start", (command, environment, seed)))
+
+    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+        request = ("run", (now, until, self.clock_offset, data, stop_at_output))
+        (time, wake_time, output, log, exit_status), caveats = self._request("run a node", request)
+        if caveats:
+            self.caveats.update(Caveats(*caveats))
+        return Turn(time, wake_time, list(map(Chunk._make, output)), list(map(Chunk._make, log)), exit_status)
+
+    def set_paused(self, is_paused: bool) -> None:
+        """Do nothing: the program runs only during a turn."""
+
+    def kill(self) -> None:
+        self._request("kill a node", ("kill", ()))
+
+    def lose_power(self) -> int:
+        count: int = self._request("discard a node's unsynced data", ("lose_power", ()))
+        return count
+
+    def close(self) -> None:
+        if not self._is_closed:
+            self._is_closed = True
+            self._connection.close()
+
+
+def _find_own_files(program: Program, folders: list[str]) -> Iterator[str]:
+    """Yield the entries of these folders that the program's command, environment or script refers to."""
+    texts = [*program.command, *program.environment.values()]
+    with suppress(OSError), open(program.command[0], "rb") as executable:
+        if executable.read(2) == b"#!":
+            texts.append(os.fsdecode(executable.readline()))
+    names = {name for text in texts for name in (text, *text.split(":"), *_ABSOLUTE_PATH.findall(text))}
+    paths = {
+        Path(resolve(name))
+        for name in names
+        if name.startswith("/")
+        for resolve in (os.path.normpath, os.path.realpath)
+    }
+    for folder in map(Path, folders):
+        for path in paths:
+            if path == folder or (path.parent == folder and os.path.isfile(path)):
+                yield from (str(sibling) for pattern in _CODE_PATTERNS for sibling in folder.glob(pattern))
+            if folder in path.parents:
+                yield str(folder / path.relative_to(folder).parts[0])
