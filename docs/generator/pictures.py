@@ -9,7 +9,8 @@ from dataclasses import dataclass
 from dscheck import Model, explore
 from dscheck.checker.search.pictures.svg import svg
 from dscheck.checker.traces.pictures.sequence import draw
-from dscheck.common.html.document import asset, colours
+from dscheck.common.html.document import colours
+from dscheck.common.html.sequence import read_style
 
 
 @dataclass(frozen=True)
@@ -40,7 +41,7 @@ def graph(model: Model) -> str:
 
 def styles() -> Mapping[str, str]:
     """Return the style sheets for diagrams that are embedded in the site."""
-    style = asset("dscheck.checker.traces.pictures", "sequence.css")
+    style = read_style()
     return {"assets/drawings.css": f"/* Generated. */\n.drawing {{\n{_by_scheme(colours())}\n{style}\n}}\n"}
 
 

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 from dscheck.checker.traces.pictures.arrows import Arrow, Delivery, find_arrows
 from dscheck.checker.traces.terminal import format_start, format_step
 from dscheck.checker.traces.trace import Step, format_call
-from dscheck.common.html.document import asset, colours
+from dscheck.common.html.document import colours
+from dscheck.common.html.sequence import read_style, render_arrow_end, render_lane_name
 from dscheck.common.html.svg import CHARACTER_WIDTH, element, text, text_width, title
 from dscheck.common.text import wrap_words
 
@@ -109,7 +110,7 @@ def draw(trace: Trace, finding: Finding | None = None, *, alone: bool = False) -
     """
     if not trace.steps:
         return ""
-    style = asset(__package__, "sequence.css")
+    style = read_style()
     layout = _compute_layout(trace, finding)
     visible = [arrow for arrow in find_arrows(trace) if layout.find_row(arrow.arrived or arrow.sent)]
     parts = [
@@ -230,11 +231,7 @@ def _render_lane(layout: _Layout, name: str) -> str:
             parts.append(_render_lifeline(x, segment_top, row.middle, is_up))
             segment_top, is_up = row.middle, not is_up
     parts.append(_render_lifeline(x, segment_top, layout.bottom + 4, is_up))
-    width = text_width(name) + 22
-    parts += [
-        element("rect", x=x - width / 2, y=10.0, width=width, height=24, rx=6),
-        text(name, x=x, y=26.0, class_="middle name"),
-    ]
+    parts.append(render_lane_name(name, x))
     return element("g", *parts, class_="lane", data_node=name)
 
 
@@ -296,13 +293,7 @@ def _render_arrow(layout: _Layout, arrow: Arrow, index: int) -> str:
     else:
         end, right, head = target.middle, right - direction * (target.width / 2 + 3), "received"
     parts = [title(_describe_arrow(arrow)), _render_path(left, begin, right, end, direction)]
-    if head == "received":
-        parts.append(element("path", d=f"M{right:.1f} {end:.1f}l{-8 * direction:.0f} -4v8z", class_="head"))
-    elif head == "lost":
-        cross = f"M{right - 6:.1f} {end - 6:.1f}l12 12m0 -12l-12 12"
-        parts.append(element("path", d=cross, class_="cross"))
-    else:
-        parts.append(element("circle", cx=right, cy=end, r=2.5))
+    parts.append(render_arrow_end(head, right, end, direction))
     classes = f"arrow {head}" + (" irrelevant" if arrow.is_irrelevant else "")
     return element("g", *parts, class_=classes, data_arrow=index)
 
