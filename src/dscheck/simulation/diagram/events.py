@@ -1,0 +1,149 @@
+"""The messages, log lines and faults of a run, as one list in the order of time."""
+
+from __future__ import annotations
+
+import json
+import re
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import accumulate
+from typing import Any, Final
+
+from dscheck.common.formatting import join_first
+from dscheck.consistency.reports.anomaly_groups import group_anomalies
+from dscheck.consistency.verification import Verification
+from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.trace import Fault, Message, Run
+
+_HEADER_FIELDS: Final = ("type", "msg_id", "in_reply_to")
+
+
+@dataclass(eq=False)
+class MessageEvent:
+    """Its line is parsed on demand, since a run can have millions."""
+
+    time: int
+    message: Message
+    number: int
+    """Its position among the run's messages, from 1."""
+    client: str | None
+    """The client that sent it or is to receive it."""
+    is_witness: bool
+
+    @cached_property
+    def body(self) -> dict[str, Any]:
+        try:
+            return dict(json.loads(self.message.line)["body"])
+        except (ValueError, RecursionError):  # the stack may be deeper here than where the run parsed it
+            return {}
+
+    @property
+    def type(self) -> str:
+        return str(self.body.get("type", "?"))
+
+    @property
+    def payload(self) -> str:
+        """The body without its type and ids, as in `key=1 value="a"`."""
+        return " ".join(
+            f"{name}={json.dumps(value, ensure_ascii=False, separators=(',', ':'))}"
+            for name, value in self.body.items()
+            if name not in _HEADER_FIELDS
+        )
+
+
+@dataclass(eq=False)
+class LogEvent:
+    time: int
+    node: str
+    text: str
+
+
+@dataclass(eq=False)
+class FaultEvent:
+    time: int
+    fault: Fault
+    is_end: bool
+
+    @property
+    def text(self) -> str:
+        subject = f"{self.fault.name} of {join_first(self.fault.nodes)}"
+        if self.is_end:
+            return f"{subject} ends"
+        description = f"{self.fault.name}: {self.fault.detail}" if self.fault.detail else subject
+        return description if self.fault.has_struck else f"{description} (no effect)"
+
+
+@dataclass(eq=False)
+class PhaseEvent:
+    """The start of the recovery phase, or an early end of the run."""
+
+    time: int
+    text: str
+    is_failure: bool = False
+
+
+Event = MessageEvent | LogEvent | FaultEvent | PhaseEvent
+
+
+def list_events(run: Run, verification: Verification | None) -> list[Event]:
+    events: list[Event] = [
+        *_list_log_lines(run),
+        *_list_messages(run, verification),
+        *(FaultEvent(fault.begin, fault, is_end=False) for fault in run.faults),
+        *(
+            FaultEvent(fault.end, fault, is_end=True)
+            for fault in run.faults
+            if fault.end < run.simulated_time
+        ),
+    ]
+    if run.recovery_time < run.simulated_time:
+        events.append(PhaseEvent(run.recovery_time, "the recovery phase begins"))
+    events.sort(key=lambda event: (event.time, _is_request(event)))  # clients act last at any one time
+    end = max(run.simulated_time, events[-1].time if events else 0)  # a node can be ahead of the run
+    if run.failure:
+        events.append(PhaseEvent(end, run.failure.text, is_failure=True))
+    elif run.limit:
+        events.append(PhaseEvent(end, f"the run reached its limit on {run.limit.kind}"))
+    return events
+
+
+def _is_request(event: Event) -> bool:
+    return isinstance(event, MessageEvent) and event.client == event.message.sender
+
+
+def _list_log_lines(run: Run) -> Iterator[LogEvent]:
+    """A line that was written in several parts gets the time of the first."""
+    for node, chunks in run.log_chunks.items():
+        chunk_ends = list(accumulate(len(chunk.data) for chunk in chunks))
+        for line in re.finditer(rb"[^\r\n]+", b"".join(chunk.data for chunk in chunks)):
+            time = chunks[bisect_right(chunk_ends, line.start())].time
+            yield LogEvent(time, node, line[0].decode(errors="replace"))
+
+
+def _list_messages(run: Run, verification: Verification | None) -> Iterator[MessageEvent]:
+    servers = {*run.settings.node_names, *SERVICE_NAMES}
+    intervals = _find_witness_intervals(verification) if verification is not None else {}
+    witness_requests: set[tuple[str, str]] = set()
+    for number, message in enumerate(run.messages, 1):
+        client = next((name for name in (message.sender, message.receiver) if name not in servers), None)
+        event = MessageEvent(message.sent, message, number, client, is_witness=False)
+        if message.receiver in intervals:
+            event.is_witness = (message.receiver, str(event.body.get("in_reply_to"))) in witness_requests
+        elif any(message.sent in interval for interval in intervals.get(message.sender, ())):
+            event.is_witness = True
+            witness_requests.add((message.sender, str(event.body.get("msg_id"))))
+        yield event
+
+
+def _find_witness_intervals(verification: Verification) -> dict[str, list[range]]:
+    """Return, by client, the times of the operations behind the first anomaly in the report."""
+    history, groups = verification.history, group_anomalies(verification.level_results)
+    intervals = defaultdict(list)
+    if groups and history.invoke_time is not None and history.return_time is not None:
+        for row in {*groups[0].operations, *groups[0].primary.witness.stuck}:
+            begin, end = int(history.invoke_time[row]), int(history.return_time[row])
+            intervals[str(history.operation(row).process)].append(range(begin, max(end, begin + 1)))
+    return intervals

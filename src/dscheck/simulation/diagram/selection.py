@@ -1,0 +1,109 @@
+"""Selection of the events that a diagram shows.
+
+Landmarks are the clients' messages, faults and phases. Between two landmarks, exact repeats are left out,
+such as heartbeats. If too many events remain, so are those that differ only in their values, and then those
+farthest from the witness.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from heapq import nsmallest
+from itertools import groupby
+from typing import Final, NamedTuple
+
+from dscheck.simulation.diagram.events import Event, FaultEvent, LogEvent, MessageEvent, PhaseEvent
+
+MAX_EVENTS: Final = 250
+_MAX_COMPARED: Final = 30_000
+"""Limits the time spent on parsing messages."""
+_SIMILAR_AT_EACH_END: Final = 2
+
+
+class Gap(NamedTuple):
+    """Consecutive events that are left out."""
+
+    time: int
+    events: Sequence[Event]
+    has_only_repeats: bool
+
+
+Row = Event | Gap
+
+
+def select_rows(events: Sequence[Event]) -> list[Row]:
+    """Return the events to show, and gaps that hold all others."""
+    candidates = _select_nearest(events, _MAX_COMPARED)
+    repeats = _find_repeats(candidates)
+    candidates = [event for event in candidates if event not in repeats]
+    if len(candidates) > MAX_EVENTS:
+        similar = _find_similar(candidates)
+        candidates = _select_nearest([event for event in candidates if event not in similar], MAX_EVENTS)
+    shown = set(candidates)
+    rows: list[Row] = []
+    for is_shown, group in groupby(events, key=lambda event: event in shown):
+        stretch = list(group)
+        if is_shown or len(stretch) == 1:  # a gap takes a row too
+            rows += stretch
+        else:
+            rows.append(Gap(stretch[0].time, stretch, repeats.issuperset(stretch)))
+    return rows
+
+
+def _find_repeats(events: Sequence[Event]) -> set[Event]:
+    """Return the events that, apart from message ids, equal an earlier one since the last landmark."""
+    seen: set[Hashable] = set()
+    repeats: set[Event] = set()
+    requests: dict[tuple[str, str, str], str] = {}
+    for event in events:
+        content: Hashable
+        if isinstance(event, LogEvent):
+            content = (event.node, event.text)
+        elif isinstance(event, MessageEvent) and event.client is None:
+            sender, receiver, payload = event.message.sender, event.message.receiver, event.payload
+            if "msg_id" in event.body:
+                requests[sender, receiver, str(event.body["msg_id"])] = payload
+            # Equal acknowledgements of different requests are not repeats.
+            request = requests.get((receiver, sender, str(event.body.get("in_reply_to"))))
+            content = (_get_shape(event), payload, request)
+        else:
+            seen.clear()
+            continue
+        if content in seen:
+            repeats.add(event)
+        seen.add(content)
+    return repeats
+
+
+def _find_similar(events: Sequence[Event]) -> set[Event]:
+    """Return all but the first and last few events of each shape between two landmarks."""
+    groups: dict[Hashable, list[Event]] = defaultdict(list)
+    landmark: Event | None = None
+    for event in events:
+        if isinstance(event, LogEvent) or (isinstance(event, MessageEvent) and event.client is None):
+            groups[landmark, _get_shape(event)].append(event)
+        else:
+            landmark = event
+    return {event for group in groups.values() for event in group[_SIMILAR_AT_EACH_END:-_SIMILAR_AT_EACH_END]}
+
+
+def _get_shape(event: LogEvent | MessageEvent) -> Hashable:
+    if isinstance(event, LogEvent):
+        return event.node, re.sub(r"\d+", "", event.text)
+    return event.message.sender, event.message.receiver, event.message.fate, event.type
+
+
+def _select_nearest(events: Sequence[Event], count: int) -> list[Event]:
+    """Keep the events closest to the witness, or else to the end. Faults and phases count as much closer."""
+    anchors = [i for i, event in enumerate(events) if isinstance(event, MessageEvent) and event.is_witness]
+    anchors = anchors or [len(events) - 1]
+
+    def measure_distance(index: int) -> float:
+        after = bisect_left(anchors, index)
+        distance = min(abs(index - anchor) for anchor in anchors[max(after - 1, 0) : after + 1])
+        return distance / 100 if isinstance(events[index], FaultEvent | PhaseEvent) else distance
+
+    return [events[index] for index in sorted(nsmallest(count, range(len(events)), key=measure_distance))]
