@@ -16,6 +16,7 @@ import ladder_models
 from cluster.isolation import ISOLATED, require_isolated_ray
 from command import dscheck
 from dscheck.recording.processes import wait_until
+from simulation.tickets import write_ticket_files
 
 pytestmark = pytest.mark.cluster
 
@@ -99,6 +100,9 @@ def test_all_commands_agree_with_one_machine_and_survive_a_lost_one(
 
     for mutate in (("mutate", "bulkhead"), ("mutate", f"{ladder_models.__file__}:Ladder")):
         assert machines.run_json(*mutate)["mutants"] == run_locally(*mutate)["mutants"]
+
+    simulate = ("simulate", *write_ticket_files(tmp_path), "--nodes", 1, "--for", "1s", "--runs", 2)
+    assert machines.run_json(*simulate)["sentence"] == "no violation in 2 runs"
 
     history, spec_file = tmp_path / "stale.jsonl", tmp_path / "mine.py"
     history.write_text(STALE, "utf-8")

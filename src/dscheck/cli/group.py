@@ -55,7 +55,7 @@ _COMMANDS_BY_TASK: Final = {
         "matrix": "Show which anomalies the isolation levels of real databases permit.",
     },
     "Test your own distributed program": {
-        "simulate": "Run its nodes under faults in simulated time, and shrink a failure.",
+        "simulate": "Run its nodes under faults, in simulated time.",
     },
     "Compare an implementation with its model": {
         "follow": "Check that the log of an implementation is a run of a model.",

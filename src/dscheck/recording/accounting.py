@@ -23,6 +23,7 @@ _RESERVED_BYTES: Final = 4_000
 """Space in the header that is reserved for the account."""
 _UNFINISHED: Final = Doubt("the run has not ended, or was killed before its final checks", "record again")
 WAIT_LONGER: Final = "see the servers' logs; if the system needs more time, raise --recovery-timeout"
+NO_FINAL_READ: Final = "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
 _JSON_STRING: Final = rb'"(?:[^"\\]|\\.)*+"'
 _EVENT: Final = re.compile(
     rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"f":(%s))?'
@@ -129,7 +130,7 @@ class Evidence:
             for node, error in sorted(self.unread_nodes.items()):
                 yield f"the final read of node {node + 1} did not complete: {error}"
         if self.faults and not self.has_final_read:
-            yield "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
+            yield NO_FINAL_READ
 
 
 def _format_remedy(error: str) -> str:

@@ -62,7 +62,7 @@ _SECONDS: Final = Option(
 _RATE: Final = Option("Runs", "text", "Total calls per simulated second.", metavar="N")
 _SETTLE: Final = Option("Runs", "duration", "Simulated time for replicas to converge before the final reads.")
 _RUNS: Final = Option(
-    "Runs", "integer", f"Number of runs.  [default: {DEFAULT_RUNS}; 1 in real time; no limit with --time]"
+    "Runs", "integer", f"Number of runs.  [default: {DEFAULT_RUNS}; fewer in real time; no limit with --time]"
 )
 _SEED: Final = Option("Runs", "integer", "Number of the first run. A run's number is its seed.", minimum=0)
 _CONSISTENCY: Final = Option(

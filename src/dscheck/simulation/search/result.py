@@ -12,7 +12,7 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, format_size, join_with_and, plural, shorten
 from dscheck.common.limits import STOP_REASONS
-from dscheck.common.option_names import format_option
+from dscheck.common.option_names import current_formatter, format_keyword, format_option
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.tree import (
     Block,
@@ -206,8 +206,9 @@ class Simulation(Outcome):
 
     def _list_next_steps(self) -> Iterator[Fact]:
         if self.undecided and (self.failure or not self.folder):
-            options = f"--seed {min(self.undecided)} --runs 1"
-            yield Fact("undecided", f"to save such a run for a replay, repeat the command with {options}")
+            seed, is_python = min(self.undecided), current_formatter() is format_keyword
+            options = f"seed={seed}, runs=1, into=FOLDER" if is_python else f"--seed {seed} --runs 1"
+            yield Fact("undecided", f"to save such a run for a replay, simulate with {options}")
         if self.folder and self._example:
             yield Fact(
                 "saved", f"run {self._example.run.plan.seed} with its logs; see {self.folder / 'page.html'}"

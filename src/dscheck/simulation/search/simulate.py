@@ -29,6 +29,7 @@ from dscheck.simulation.search.seeds import run_locally, search_seeds
 from dscheck.simulation.search.shrinking import Shrinker
 from dscheck.simulation.search.tally import Tally
 from dscheck.simulation.search.trial import (
+    CHECK_SECONDS,
     Runner,
     Setup,
     Trial,
@@ -36,6 +37,7 @@ from dscheck.simulation.search.trial import (
     open_runner,
     require_start,
 )
+from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
 
 
@@ -85,7 +87,7 @@ def simulate(
         faults: the faults from which each run draws its mix.
         latency: the mean latency between nodes, in milliseconds. By default each run draws its own.
         seconds: the simulated time of a run, before its recovery phase.
-        runs: the number of runs. Default: as many as fit into `time`, or else 100, or 1 in real time.
+        runs: the number of runs. Default: as many as fit into `time`, or else 100; fewer in real time.
         seed: the number of the first run. A run's number is its seed.
         time: the limit on real time, including shrinking.
         shrink: the most runs for shrinking a failure.
@@ -163,7 +165,7 @@ class _Search:
 
     def _search(self, cluster: Cluster | None) -> None:
         request, runner = self._request, self._runner
-        default_runs = DEFAULT_RUNS if runner.host.is_virtual else 1
+        default_runs = DEFAULT_RUNS if runner.host.is_virtual else 1 + 2 * len(request.faults)
         runs = request.runs or (sys.maxsize if request.time else default_runs)
         if cluster is None:
             workers = min(runs, request.workers or default_workers())
@@ -178,12 +180,16 @@ class _Search:
         if run.plan.seed == self._request.seed:
             require_start(run)
         if self._runner.host.is_virtual:
-            self._shrinker = Shrinker(self._runner.check(run), self._attempt, self._budget)
+            self._shrinker = Shrinker(self._check_again(run), self._attempt, self._budget)
             try:
                 with self._runner.pinned():
                     self._shrinker.run(self._request.shrink)
             except DscheckError as error:  # such as a user's workload that depends on an earlier call
                 self._shrink_error = str(error)
+
+    def _check_again(self, run: Run) -> Trial:
+        """A worker cannot send its `Verification`. Only a failure needs a complete one."""
+        return self._runner.check(run, 2 * CHECK_SECONDS if self._tally.has_failure else 1.0)
 
     def _attempt(self, plan: Plan) -> Trial:
         self._report_progress()
@@ -201,8 +207,8 @@ class _Search:
         if shrinker:
             example = shrinker.best
             tally.caveats.update(example.run.caveats)
-        elif tally.example:  # a worker cannot send its check; only a failure needs a complete one
-            example = self._runner.check(tally.example, None if tally.has_failure else 1.0)
+        elif tally.example:
+            example = self._check_again(tally.example)
         result = replace(build_result(self._runner, tally, example, self._budget.elapsed()), stop=self._stop)
         if result.failure is None:
             return replace(result, account=result.account + Account(strict=self._request.strict))

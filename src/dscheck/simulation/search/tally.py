@@ -9,11 +9,13 @@ from typing import Literal
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import join_first, plural
 from dscheck.common.option_names import format_option
+from dscheck.recording.accounting import NO_FINAL_READ
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.plan import get_fault_kind
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
 from dscheck.simulation.trace import Run
+from dscheck.simulation.workloads import WORKLOADS
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -150,6 +152,9 @@ class Tally:
             yield f"not counted: {_name_runs(list(self.undecided))}; in run {seed}, {doubt}"
         if self.has_failure:
             return
+        workload = runner.setup.workload
+        if runner.setup.settings.faults and not workload.has_final_read and workload.source not in WORKLOADS:
+            yield NO_FINAL_READ
         if self._warnings:
             seed, warnings = next(iter(self._warnings.items()))
             yield from (f"in run {seed}, {warning}" for warning in warnings)

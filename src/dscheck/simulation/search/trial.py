@@ -20,6 +20,7 @@ from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
+from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
 from dscheck.simulation.plan import Plan, Settings
 from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
@@ -97,7 +98,7 @@ class Runner:
             raise LimitReached("time")
         return trial
 
-    def check(self, run: Run, seconds: float | None = None) -> Trial:
+    def check(self, run: Run, seconds: float | None) -> Trial:
         check = check_run(run, self.setup.workload, self.setup.consistency, seconds)
         return Trial(run, check, self._find_excuse(run) if check.verdict is Verdict.VIOLATED else None)
 
@@ -136,8 +137,6 @@ def open_runner(setup: Setup) -> Iterator[Runner]:
 def _create_host(setup: Setup) -> tuple[Host, str]:
     if setup.real_time:
         return RealTimeHost(setup.program), "as requested"
-    from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
-
     try:
         return SupervisedHost(setup.program), ""
     except UnsupportedError as error:

@@ -1,0 +1,348 @@
+"""The search over seeds, its verdicts, shrinking and replay, on fake machines."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import pytest
+
+from command import dscheck
+from dscheck import DscheckError, Simulation, Verdict, simulate
+from dscheck.common.cluster import Cluster
+from dscheck.common.limits import LimitReached
+from dscheck.simulation.plan import CallStep, FaultStep
+from dscheck.simulation.run import execute
+from dscheck.simulation.search import trial
+from dscheck.simulation.search.seeds import Summaries, search_seeds
+from dscheck.simulation.search.tally import Summary, Tally
+from simulation.fake_machines import Echo, FakeHost, Json
+from simulation.test_run import Gossip
+
+HOSTILE = "<script>\x1b[2J"
+
+
+class SendsOnce(Gossip):
+    interval = 0
+
+    def on_broadcast(self, message: Json) -> None:
+        super().on_broadcast(message)
+        for peer in self.peers:
+            self.send(peer, "gossip", values=[message["body"]["message"]])
+
+
+class Crashes(Echo):
+    def on_echo(self, message: Json) -> None:
+        self.machine.log, self.machine.exit_status = HOSTILE.encode(), 1
+
+
+class CrashesWithCaveat(Crashes):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.system_calls.add("io_uring_setup")
+        super().on_init(message)
+
+
+class WritesOutside(Crashes):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.outside_files.add("/var/data")
+        super().on_init(message)
+
+
+class Hangs(Echo):
+    def on_init(self, message: Json) -> None:
+        pass
+
+
+class HangsInUnknownCall(Echo):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.system_calls.add("io_uring_enter")
+
+
+class StartsSlowly(Echo):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.was_preempted = True
+
+
+class Refuses(Echo):
+    def on_echo(self, message: Json) -> None:
+        self.send(message["src"], "error", code=11, in_reply_to=message["body"]["msg_id"])
+
+
+class Irregular(SendsOnce):
+    starts = count()
+
+    def on_init(self, message: Json) -> None:
+        self.reply(message, start=next(self.starts))
+
+
+class SometimesChatty(Echo):
+    def on_init(self, message: Json) -> None:
+        super().on_init(message)
+        for _ in range(100 if self.machine.seeds[0] % 5 == 0 else 0):
+            self.send(self.peers[0], "chat")
+
+
+class RecordsCores(Echo):
+    def on_init(self, message: Json) -> None:
+        Path(f"cores-{os.getpid()}").write_text(json.dumps(list(os.sched_getaffinity(0))), "utf-8")
+        super().on_init(message)
+
+
+@pytest.fixture(autouse=True)
+def fake_host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The last word of a command names a class of this module."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(trial, "SupervisedHost", lambda program: FakeHost(globals()[program.command[-1]]))
+
+
+def run(program: type[Echo], **options: Any) -> Simulation:
+    workload = "broadcast" if issubclass(program, Gossip) else "echo"
+    defaults = {"workers": 1, "seconds": 2, "settle": 1, "runs": 10}
+    return simulate(workload, [sys.executable, program.__name__], **defaults | options)
+
+
+def run_command(line: str, program: type[Echo]) -> Any:
+    return dscheck(
+        "simulate", *line.split(), "--for=2s", "--workers=1", "--", sys.executable, program.__name__
+    )
+
+
+def interrupt_when(condition: Callable[[Any], bool], error: BaseException) -> Callable[[Any], None]:
+    def progress(counters: Any) -> None:
+        if condition(counters):
+            raise error
+
+    return progress
+
+
+def test_pass_has_an_account() -> None:
+    result = run(Gossip, faults=["power"], runs=3).check()
+    assert (result.sentence(), result.repeated, result.differing) == ("no violation in 3 runs", 1, ())
+    for text in ("switch only at system calls", "durable at once", "power fault", "read calls", "of output"):
+        assert text in str(result)
+    assert not list(Path().iterdir())
+
+
+def test_messages_are_counted_per_operation() -> None:
+    result = run(SendsOnce, runs=1)
+    data, broadcasts = result.to_json(), result.statistics.outcomes["add"]["ok"]
+    assert data["messages"]["servers"] == {
+        "count": 2 * broadcasts,
+        "per_operation": 2 * broadcasts / data["operations"],
+    }
+    assert data["messages"]["all"]["count"] == 2 * broadcasts + 2 * data["operations"] + 12  # init, topology
+    assert 0 < data["latency_ms"]["median"] <= data["latency_ms"]["max"]
+
+
+def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
+    result = run(SendsOnce, faults=["partition", "duplicate", "clock"])
+    assert result.verdict is Verdict.VIOLATED
+    assert {type(step) for step in result.failure.plan.steps} == {FaultStep, CallStep}
+    assert result.failure.needed_faults == ("partition",)
+    assert result.sentence().endswith("shrunk to 2, and it repeats exactly")
+
+
+@pytest.mark.slow
+def test_shrinking_keeps_the_anomaly(monkeypatch: pytest.MonkeyPatch) -> None:
+    def hang_if_short(host: FakeHost, *arguments: Any) -> Any:
+        return execute(host if len(arguments[2].steps) >= 5 else FakeHost(Hangs), *arguments)
+
+    monkeypatch.setattr(trial, "execute", hang_if_short)
+    failure = run(SendsOnce, faults=["partition"]).failure
+    assert (failure.run.failure, len(failure.plan.steps)) == (None, 5)
+    assert failure.needed_faults == ()  # without the partition it hangs, which is no pass
+
+
+@pytest.mark.parametrize("limit", [0, 1])
+def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None:
+    calls: list[Any] = []
+    result = run(SendsOnce, faults=["partition"], shrink=limit, progress=calls.append)
+    assert sum("steps" in counters for counters in calls) <= limit + 2
+    assert (result.failure.needed_faults, result.failure.repeats) == ((), True)
+    assert "may need" in str(result)
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt(), LimitReached("time")])
+def test_interrupted_shrinking_keeps_the_best_plan(error: BaseException) -> None:
+    progress = interrupt_when(lambda counters: counters.get("steps", 20) < 20, error)
+    result = run(SendsOnce, faults=["partition"], progress=progress, into="saved")
+    assert len(result.failure.plan.steps) < 20
+    assert "shrinking ended early" in str(result)
+    assert result.exit_code == dscheck("replay", "saved").exit_code == 1
+
+
+@pytest.mark.parametrize(
+    ("error", "runs", "code"),
+    [(KeyboardInterrupt(), None, 3), (LimitReached("time"), 9, 3), (LimitReached("time"), None, 0)],
+)
+def test_early_end_passes_only_if_time_was_the_only_limit(
+    error: BaseException, runs: int | None, code: int
+) -> None:
+    result = run(Echo, runs=runs, time=3600, progress=interrupt_when(lambda now: now["runs"] == 2, error))
+    assert (result.exit_code, result.runs) == (code, 2)
+
+
+def test_no_time_for_any_run_is_undecided() -> None:
+    assert run(Echo, runs=None, time=1e-9, allow_vacuous=True).verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.parametrize(("order", "total"), [([3, 2, 0, 1], 2), ([3], 1)])
+def test_lowest_failure_wins_and_an_interrupt_keeps_a_later_one(order: list[int], total: int) -> None:
+    def finish(_: Iterator[int]) -> Summaries:
+        yield from (Summary(seed=seed, status="failed" if seed % 2 else "passed") for seed in order)
+        raise KeyboardInterrupt
+
+    tally = Tally()
+    with suppress(KeyboardInterrupt):
+        search_seeds(range(9), finish, tally, lambda: None)
+    assert (tally.has_failure, tally.total) == (True, total)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("program", [SendsOnce, Gossip])
+def test_result_does_not_depend_on_the_workers(program: type[Echo]) -> None:
+    results = [
+        run(program, faults=["partition", "duplicate", "clock"], **options)
+        for options in ({}, {"workers": 3}, {"cluster": Cluster(2)})
+    ]
+    essentials = [
+        (one.sentence(), one.account, one.statistics, one.failure and one.failure.plan) for one in results
+    ]
+    assert essentials[0] == essentials[1] == essentials[2]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="affinity needs Linux")
+@pytest.mark.parametrize("workers", [1, 2])
+def test_each_worker_has_its_own_core(workers: int) -> None:
+    allowed = os.sched_getaffinity(0)
+    run(RecordsCores, workers=workers, runs=2).check()
+    cores = {core for (core,) in (json.loads(file.read_bytes()) for file in Path().glob("cores-*"))}
+    assert len(cores) == min(workers, len(allowed))
+    assert os.sched_getaffinity(0) == allowed
+
+
+@pytest.mark.parametrize(
+    ("program", "faults", "reason"), [(Refuses, [], "succeeded"), (Echo, ["drop"], "drop never took effect")]
+)
+def test_nothing_tested_is_undecided(program: type[Echo], faults: list[str], reason: str) -> None:
+    result = run(program, faults=faults, runs=2)
+    assert (result.verdict, reason in result.sentence()) == (Verdict.UNDECIDED, True)
+    assert run(program, faults=faults, runs=2, allow_vacuous=True)
+
+
+def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
+    result = run(SometimesChatty, max_messages=99).check()
+    assert 0 < len(result.undecided) == 10 - result.runs
+    assert not run(SometimesChatty, max_messages=99, strict=True)
+    seed = min(result.undecided)
+    assert f"seed={seed}, runs=1" in str(result)
+    line = f"echo --max-messages 99 --seed {seed} --runs 1 --allow-vacuous"
+    assert run_command(line, SometimesChatty).exit_code == 3
+    assert "limit of 99 messages" in dscheck("replay", f"echo-{seed}").stdout
+
+
+def test_runs_that_differ_are_reported() -> None:
+    result = run(Irregular, runs=2, strict=True)
+    assert (result.differing, result.verdict) == ((0,), Verdict.UNDECIDED)
+    failure = run(Irregular, faults=["partition"], shrink=4).failure
+    assert (failure.repeats, failure.needed_faults) == (False, ())
+
+
+@pytest.mark.parametrize(
+    ("program", "code", "text"),
+    [
+        (Hangs, 1, "hung"),
+        (CrashesWithCaveat, 1, "not simulated: io_uring_setup"),
+        (HangsInUnknownCall, 3, "real_time=True"),
+        (StartsSlowly, 3, "init_timeout"),
+        (WritesOutside, 3, "working directory"),
+    ],
+)
+def test_failure_that_the_simulation_may_cause_is_undecided(
+    program: type[Echo], code: int, text: str
+) -> None:
+    result = run(program, allow_vacuous=True)
+    assert result.failure
+    assert (result.exit_code, text in str(result)) == (code, True)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"runs": 0},
+        {"seed": -1},
+        {"faults": "kill"},
+        {"faults": ["kil"]},
+        {"latency": float("nan")},
+        {"topology": "x"},
+        {"env": {"A": 1}},
+        {"env": {"A": "\0"}},
+        {"into": "."},
+        {"consistency": ["x"]},
+    ],
+)
+def test_invalid_option_is_refused(options: dict[str, Any]) -> None:
+    with pytest.raises((ValueError, DscheckError)):
+        run(Echo, **options)
+
+
+@pytest.mark.slow
+def test_folder_is_verified_replayed_and_never_overwritten() -> None:
+    first, second = (
+        json.loads(run_command("broadcast --fault partition --env A=b --json -", SendsOnce).stdout)
+        for _ in range(2)
+    )
+    folder = Path(first["folder"])
+    assert (folder.name, second["folder"]) == (f"broadcast-{first['failure']['seed']}", f"{folder}-1")
+    assert {"page.html", "n2.log"} < {file.name for file in folder.iterdir()}
+    messages = map(json.loads, (folder / "messages.jsonl").read_bytes().splitlines())
+    assert {one["message"]["body"]["type"] for one in messages if one["fate"] == "partitioned"} == {"gossip"}
+    assert dscheck("verify", folder).exit_code == dscheck("verify", folder / "history.jsonl").exit_code == 1
+
+    again = dscheck("replay", folder, "--html", "page.html")
+    assert (again.exit_code, "it repeated exactly" in again.stdout) == (1, True)
+    assert again.stderr == f"running: A=b {sys.executable} SendsOnce\n"
+    fixed = dscheck("replay", folder, "--html", "page.html", "--into", "new", "--", sys.executable, "Gossip")
+    assert (fixed.exit_code, "no longer fails; it differs" in fixed.stdout) == (3, True)
+    assert "does not fail; it repeated exactly" in dscheck("replay", "new").stdout
+    assert "a new failure" in dscheck("replay", folder, "--", sys.executable, "Hangs").stdout
+    assert dscheck("replay", folder, "--step").exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("change", "text"),
+    [
+        ({"schema": "dscheck.plan/2"}, "upgrade dscheck"),
+        ({"command": []}, "is damaged"),
+        ({"command": ["./gone"]}, "-- COMMAND"),
+        ({"plan": {"seed": 0, "steps": [{"time": 0, "node": "n9", "number": 0}]}}, "no node 'n9'"),
+    ],
+)
+def test_damaged_plan_is_refused(change: dict[str, Any], text: str) -> None:
+    file = run(Hangs, into="saved", shrink=0).folder / "plan.json"
+    file.write_text(json.dumps(json.loads(file.read_bytes()) | change), "utf-8")
+    result = dscheck("replay", "saved")
+    assert (result.exit_code, text in result.stderr) == (4, True)
+
+
+def test_reports_escape_the_log_and_replace_their_own_files() -> None:
+    outputs = "echo --runs 1 --json r.json --junit r.xml --html r.html"
+    assert run_command(outputs, Echo).exit_code == 0
+    result = run_command(outputs, Crashes)
+    assert result.exit_code == json.loads(Path("r.json").read_bytes())["exit_code"] == 1
+    assert r"<script>\x1b[2J" in result.stdout
+    assert r"<script>\x1b[2J" in ElementTree.parse("r.xml").findtext("testcase/failure")
+    assert r"&lt;script&gt;\x1b[2J" in Path("r.html").read_text("utf-8")
+
+
+def test_failed_check_has_a_page_for_the_pytest_plugin() -> None:
+    with pytest.raises(AssertionError, match="has a node that exited") as raised:
+        run(Crashes).check()
+    assert "Sequence diagram of run 0" in raised.value.outcome.to_html()

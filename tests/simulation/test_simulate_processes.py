@@ -1,0 +1,82 @@
+"""`simulate` and `replay` with real processes."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import shutil
+import signal
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from command import dscheck, popen
+from dscheck import simulate
+from dscheck.common.cluster import Cluster
+from dscheck.simulation.machines.supervised import UnsupportedError
+from dscheck.simulation.search import trial
+from simulation.tickets import write_ticket_files
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def arguments(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    return write_ticket_files(tmp_path / "mine")
+
+
+@pytest.mark.usefixtures("needs_supervisor")
+def test_failure_of_a_worker_repeats_in_another_process(arguments: list[str]) -> None:
+    result = dscheck(
+        "simulate", *arguments, "--nodes=2", "--for=1s", "--workers=2", "--shrink=0", "--into=run"
+    )
+    assert (result.exit_code, "it repeats exactly" in result.stdout) == (1, True)
+    output, errors = popen("replay", "run", UNRELATED="variable").communicate()
+    assert "has a duplicate id; it repeated exactly" in output
+    assert all(word in errors for word in arguments)
+
+
+@pytest.mark.usefixtures("needs_supervisor")
+def test_ctrl_c_reports_the_runs_so_far(arguments: list[str]) -> None:
+    with popen(
+        "simulate", *arguments, "--nodes=1", "--time=1h", "--workers=2", "--progress", "--json=-"
+    ) as process:
+        next(line for line in process.stderr if not line.startswith("0 runs"))
+        process.send_signal(signal.SIGINT)
+        result = json.loads(process.communicate()[0])
+    assert (process.returncode, result["stop"], result["runs"] > 0) == (3, "interrupted", True)
+
+
+@pytest.mark.usefixtures("needs_supervisor")
+def test_cluster_gets_the_files(arguments: list[str]) -> None:
+    class WithoutFiles(Cluster):
+        def map(self, function: Any, items: Any) -> Iterator[Any]:
+            shutil.rmtree("mine")
+            return (function(pickle.loads(pickle.dumps(item))) for item in items)
+
+    assert simulate(arguments[0], arguments[1:], nodes=1, runs=2, cluster=WithoutFiles(1)).check().runs == 2
+
+
+def test_real_time_is_the_fallback(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(_: object) -> None:
+        raise UnsupportedError("no ptrace")
+
+    monkeypatch.setattr(trial, "SupervisedHost", refuse)
+    result = simulate(
+        arguments[0], arguments[1:], nodes=1, seconds=0.1, rate=50, init_timeout=600, reply_timeout=600
+    )
+    assert (result.sentence(), result.repeated) == ("no violation in 1 run", 0)
+    assert "in real time, and do not repeat: the supervisor cannot run: no ptrace" in str(result)
+
+
+@pytest.mark.usefixtures("arguments")
+def test_program_that_cannot_start_shows_its_log() -> None:
+    result = dscheck("simulate", "echo", "--nodes=1", "--workers=1", "--", sys.executable, "missing.py")
+    assert result.exit_code == 4
+    assert "can't open file" in result.stderr
+    assert "starts in an empty folder" in result.stderr
