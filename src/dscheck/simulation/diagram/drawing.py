@@ -22,7 +22,7 @@ from dscheck.simulation.diagram.events import (
     list_events,
 )
 from dscheck.simulation.diagram.selection import Gap, Row, select_rows
-from dscheck.simulation.plan import NODE_FAULTS, SECOND
+from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, SECOND
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.trace import Fate, Run
 
@@ -38,15 +38,11 @@ _FATES: Final[dict[Fate, tuple[str, str]]] = {
     "delayed": ("received", "delayed"),
     "duplicated": ("received", "duplicate"),
     "dropped": ("lost", "dropped"),
-    "partitioned": ("lost", "lost in a partition"),
+    "partitioned": ("lost", "partitioned"),
     "down": ("lost", "receiver is down"),
     "pending": ("waiting", "in flight at the end"),
 }
 """The end of a message's arrow, and the remark in its note."""
-_LEGEND: Final = (
-    "Time runs down, not to scale. Bands are faults, and highlighted rows are the calls that show the "
-    "violation. Point at a row, or tap it, for its details."
-)
 
 
 class _Note(NamedTuple):
@@ -60,8 +56,9 @@ class _Note(NamedTuple):
 class _Layout:
     def __init__(self, rows: Sequence[Row], node_names: Sequence[str]) -> None:
         self.rows = rows
-        messages = [row.message for row in rows if isinstance(row, MessageEvent)]
-        involved = {name for message in messages for name in (message.sender, message.receiver)}
+        messages = [row for row in rows if isinstance(row, MessageEvent)]
+        self.first_witness = next((row for row in messages if row.is_witness), None)
+        involved = {name for row in messages for name in (row.message.sender, row.message.receiver)}
         names = [_CLIENT_LANE, *node_names, *sorted(involved.intersection(SERVICE_NAMES))]
         self.lanes: dict[str, float] = {}
         self.right = _GUTTER_WIDTH
@@ -104,14 +101,20 @@ def draw_sequence_diagram(run: Run, verification: Verification | None) -> str:
         height=layout.height,
         aria_label="the messages, faults and log lines of the run",
     )
-    legend = _LEGEND
-    if omitted := [event for row in rows if isinstance(row, Gap) for event in row.events]:
-        legend += f" Left out: {_count_events(omitted)}. The run's folder has the messages and logs."
     return (
         element("style", read_style(), asset(__package__, "drawing.css"))
-        + element("p", legend, class_="note")
+        + _render_legend(layout)
         + element("div", header, diagram, class_="run")
     )
+
+
+def _render_legend(layout: _Layout) -> str:
+    legend = "Time runs down, not to scale, and bands are faults. Point at a row, or tap it, for its details."
+    if layout.first_witness:
+        legend += ' <a href="#witness">The calls that show the violation</a> are highlighted.'
+    if omitted := [event for row in layout.rows if isinstance(row, Gap) for event in row.events]:
+        legend += f" Left out: {_count_events(omitted)}. The run's folder has the messages and logs."
+    return element("p", legend, class_="note")
 
 
 # -- shapes
@@ -154,7 +157,8 @@ def _render_row(layout: _Layout, row: Row, top: float) -> str:
     else:
         parts.append(element("line", x1=_GUTTER_WIDTH, x2=layout.right - 8, y1=y, y2=y))
     tooltip = note.tooltip or _fit(note.text, _TOOLTIP_CHARS)
-    return element("g", *parts, class_=f"stripe {note.css_class}", data_tip=tooltip, tabindex=0)
+    anchor = "witness" if row is layout.first_witness else None
+    return element("g", *parts, id=anchor, class_=f"stripe {note.css_class}", data_tip=tooltip, tabindex=0)
 
 
 def _render_message(layout: _Layout, event: MessageEvent, y: float) -> Iterator[str]:
@@ -162,11 +166,13 @@ def _render_message(layout: _Layout, event: MessageEvent, y: float) -> Iterator[
     state, _ = _FATES[message.fate]
     start, end = layout.get_x(message.sender), layout.get_x(message.receiver)
     direction = 1 if end > start else -1
-    end_y = y
-    if state == "received" and message.received is not None:
+    end_y = y  # a client's arrow stays level with its name, unless the message had to wait
+    if state != "received":
+        end -= 7 * direction
+    elif message.received is not None and (
+        event.client is None or message.received > event.time + MILLISECOND
+    ):
         end_y = max(y, layout.find_y(message.received) - 3)
-    else:
-        end -= 14 * direction
     if message.sender == message.receiver:
         path = f"M{start:.0f} {y - 6:.0f}h28V{end_y:.0f}H{end:.0f}"
     else:
@@ -212,11 +218,12 @@ def _describe_message(event: MessageEvent) -> _Note:
 
 
 def _describe_gap(gap: Gap) -> _Note:
-    summary = f"… {_count_events(gap.events)} left out"
-    if gap.has_only_repeats:
-        types = dict.fromkeys(event.type for event in gap.events if isinstance(event, MessageEvent))
-        summary += f": repeats of {join_first(list(types))}" if types else ": repeats"
-    return _Note("omitted", summary)
+    summary = f"… {_count_events(gap.events)}"
+    if gap.reason == "distant":
+        return _Note("omitted", f"{summary} left out for space")
+    summary += " as above" if gap.reason == "repeated" else " as above, with other values"
+    types = dict.fromkeys(event.type for event in gap.events if isinstance(event, MessageEvent))
+    return _Note("omitted", f"{summary}: {join_first(list(types))}" if types else summary)
 
 
 def _count_events(events: Iterable[Event]) -> str:

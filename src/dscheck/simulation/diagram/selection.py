@@ -13,14 +13,14 @@ from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from heapq import nsmallest
 from itertools import groupby
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from dscheck.simulation.diagram.events import Event, FaultEvent, LogEvent, MessageEvent, PhaseEvent
 
 MAX_EVENTS: Final = 250
 _MAX_COMPARED: Final = 30_000
 """Limits the time spent on parsing messages."""
-_SIMILAR_AT_EACH_END: Final = 2
+_VALUE: Final = re.compile(r'\d+|"[^"]*"')
 
 
 class Gap(NamedTuple):
@@ -28,7 +28,7 @@ class Gap(NamedTuple):
 
     time: int
     events: Sequence[Event]
-    has_only_repeats: bool
+    reason: Literal["repeated", "similar", "distant"]
 
 
 Row = Event | Gap
@@ -39,17 +39,19 @@ def select_rows(events: Sequence[Event]) -> list[Row]:
     candidates = _select_nearest(events, _MAX_COMPARED)
     repeats = _find_repeats(candidates)
     candidates = [event for event in candidates if event not in repeats]
-    if len(candidates) > MAX_EVENTS:
-        similar = _find_similar(candidates)
-        candidates = _select_nearest([event for event in candidates if event not in similar], MAX_EVENTS)
-    shown = set(candidates)
+    similar = repeats | _find_similar(candidates) if len(candidates) > MAX_EVENTS else repeats
+    shown = set(_select_nearest([event for event in candidates if event not in similar], MAX_EVENTS))
     rows: list[Row] = []
     for is_shown, group in groupby(events, key=lambda event: event in shown):
         stretch = list(group)
         if is_shown or len(stretch) == 1:  # a gap takes a row too
             rows += stretch
+        elif repeats.issuperset(stretch):
+            rows.append(Gap(stretch[0].time, stretch, "repeated"))
         else:
-            rows.append(Gap(stretch[0].time, stretch, repeats.issuperset(stretch)))
+            rows.append(
+                Gap(stretch[0].time, stretch, "similar" if similar.issuperset(stretch) else "distant")
+            )
     return rows
 
 
@@ -68,7 +70,7 @@ def _find_repeats(events: Sequence[Event]) -> set[Event]:
                 requests[sender, receiver, str(event.body["msg_id"])] = payload
             # Equal acknowledgements of different requests are not repeats.
             request = requests.get((receiver, sender, str(event.body.get("in_reply_to"))))
-            content = (_get_shape(event), payload, request)
+            content = (sender, receiver, event.message.fate, event.type, payload, request)
         else:
             seen.clear()
             continue
@@ -79,7 +81,7 @@ def _find_repeats(events: Sequence[Event]) -> set[Event]:
 
 
 def _find_similar(events: Sequence[Event]) -> set[Event]:
-    """Return all but the first and last few events of each shape between two landmarks."""
+    """Return all but the first two and the last event of each shape between two landmarks."""
     groups: dict[Hashable, list[Event]] = defaultdict(list)
     landmark: Event | None = None
     for event in events:
@@ -87,13 +89,15 @@ def _find_similar(events: Sequence[Event]) -> set[Event]:
             groups[landmark, _get_shape(event)].append(event)
         else:
             landmark = event
-    return {event for group in groups.values() for event in group[_SIMILAR_AT_EACH_END:-_SIMILAR_AT_EACH_END]}
+    return {event for group in groups.values() for event in group[2:-1]}
 
 
 def _get_shape(event: LogEvent | MessageEvent) -> Hashable:
+    """Return what remains of an event without its numbers and quoted strings."""
     if isinstance(event, LogEvent):
-        return event.node, re.sub(r"\d+", "", event.text)
-    return event.message.sender, event.message.receiver, event.message.fate, event.type
+        return event.node, _VALUE.sub("", event.text)
+    message = event.message
+    return message.sender, message.receiver, message.fate, event.type, _VALUE.sub("", event.payload)
 
 
 def _select_nearest(events: Sequence[Event], count: int) -> list[Event]:
