@@ -138,7 +138,7 @@ def test_messages_are_counted_per_operation() -> None:
         "per_operation": 2 * broadcasts / data["operations"],
     }
     assert data["messages"]["all"]["count"] == 2 * broadcasts + 2 * data["operations"] + 12  # init, topology
-    assert 0 < data["latency_ms"]["median"] <= data["latency_ms"]["max"]
+    assert 0.001 <= data["latency_ms"]["median"] <= data["latency_ms"]["max"]
 
 
 def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -38,7 +39,8 @@ from dscheck.simulation.search.tally import Tally
 from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, quote_log
 from dscheck.simulation.trace import Run
 
-_SHOWN_STEPS: Final = 30
+_SHOWN_STEPS: Final = 20
+"""Of the calls, and of the faults."""
 _REPEAT_PHRASES: Final = {
     True: "it repeats exactly",
     False: "it does not repeat exactly",
@@ -291,16 +293,19 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
 
 
 def _tabulate_steps(run: Run) -> Table:
-    """Return the steps, with times on the clock of the history and the diagram."""
-    rows = [
-        Row(
-            [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)],
-            "warning" if isinstance(step, FaultStep) else "plain",
-        )
-        for step, description in zip(run.plan.steps[:_SHOWN_STEPS], run.step_descriptions, strict=False)
-    ]
+    """Return the first calls and faults, with times on the clock of the history and the diagram."""
+    rows, counts = [], Counter[type]()
+    for step, description in zip(run.plan.steps, run.step_descriptions, strict=True):
+        counts[type(step)] += 1
+        if counts[type(step)] <= _SHOWN_STEPS:
+            cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
+            rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
     if hidden := len(run.plan.steps) - len(rows):
         rows.append(Row(["", f"and {plural(hidden, 'more step')}"], "note"))
+    if run.faults and run.recovery_time < run.simulated_time:
+        rows.append(
+            Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")
+        )
     return Table((), rows, right_aligned=[0])
 
 

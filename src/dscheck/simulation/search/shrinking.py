@@ -116,23 +116,20 @@ class Shrinker:
             self._simplify_faults()
 
     def _truncate(self) -> None:
-        """Find a short prefix that fails, by bisection."""
+        """Find a short prefix that fails: up to where the failure shows, and then by a rough bisection."""
+        run = self.best.run
+        end = max(_list_witness_times(self.best), default=run.simulated_time - run.start_time)
+        self._try(step for step in self._steps if step.time <= end)
         passing = -1
-        while passing + 1 < len(self._steps):
+        while passing + 1 < len(self._steps) - len(self._steps) // 4:
             middle = (passing + len(self._steps)) // 2
             if not self._try(self._steps[:middle]):
                 passing = middle
 
     def _keep_witness(self) -> None:
         """Try to keep only the calls of the checker's witness, or else those on its keys."""
-        verification, start = self.best.check.verification, self.best.run.start_time
-        if verification is None:
-            return
-        history = verification.history
-        anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
-        if anomalies and (witness := list(anomalies[0].witness.operations)):
-            for rows in (witness, np.isin(history.key, history.key[witness])):
-                times = set((history.invoked[rows] - start).tolist())
+        for whole_keys in (False, True):
+            if times := _list_witness_times(self.best, whole_keys=whole_keys):
                 self._try(step for step in self._steps if isinstance(step, FaultStep) or step.time in times)
 
     def _list_kinds(self) -> list[str]:
@@ -160,6 +157,23 @@ class Shrinker:
             before, after = self._steps[:index], self._steps[index + 1 :]
             while any(self._try((*before, step, *after)) for step in _list_simpler(self._steps[index])):
                 pass
+
+
+def _list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
+    """Return when the operations of the first witness began, on the plan's clock.
+
+    The time of a client's previous operation counts too if it ended just then: a step may make several.
+    """
+    if (verification := trial.check.verification) is None:
+        return set()
+    history = verification.history
+    anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
+    if not anomalies or history.invoke_time is None or history.return_time is None:
+        return set()
+    rows = list(anomalies[0].witness.operations)
+    times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]
+    earlier = history.invoke_time[np.isin(history.return_time, times)]
+    return {int(time) - trial.run.start_time for time in (*times, *earlier)}
 
 
 def _list_simpler(step: Step) -> Iterator[FaultStep]:

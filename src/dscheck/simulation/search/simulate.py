@@ -233,6 +233,8 @@ class _Search:
         if self._request.shrink and not shrinker.is_finished:
             limit = format_option("time" if shrinker.is_out_of_time else "shrink")
             reason = (
-                self._shrink_error or STOP_REASONS.get(self._stop) or f"for a smaller plan, raise {limit}"
+                self._shrink_error
+                or STOP_REASONS.get(self._stop)
+                or f"for a smaller plan, raise the limit {limit}"
             )
             yield f"shrinking ended early: {reason}"

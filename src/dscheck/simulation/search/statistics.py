@@ -43,9 +43,9 @@ class Statistics:
         sent = [message for message in run.messages if message.fate != "duplicated"]
         internal = sum(message.sender in servers and message.receiver in servers for message in sent)
         counts.messages.update(all=len(sent), servers=internal)
-        if trial.check.verification is not None:
-            history = trial.check.verification.history
-            latencies = (history.returned - history.invoked)[history.outcome == OK] / MILLISECOND
+        history = None if trial.check.verification is None else trial.check.verification.history
+        if history is not None and history.invoke_time is not None and history.return_time is not None:
+            latencies = (history.return_time - history.invoke_time)[history.outcome == OK] / MILLISECOND
             counts.latencies.update(float(f"{latency:.3g}") for latency in latencies.tolist())
         return counts
 
