@@ -57,6 +57,12 @@ def describe_machine() -> dict[str, Any]:
     }
 
 
+def read_cpu_seconds() -> float:
+    """Return the CPU time of this process, and of the descendants that have ended and were waited for."""
+    times = os.times()
+    return times.user + times.system + times.children_user + times.children_system
+
+
 def log(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 

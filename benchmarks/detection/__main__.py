@@ -21,6 +21,7 @@ from benchmarks.detection.follow import section as follow
 from benchmarks.detection.linearizable import section as linearizable
 from benchmarks.detection.outcomes import Report, Request, Trial
 from benchmarks.detection.record import section as record
+from benchmarks.detection.simulate import section as simulate
 from benchmarks.detection.stores import section as stores
 from benchmarks.detection.verify import section as verify
 from benchmarks.detection.walks import section as walks
@@ -34,6 +35,7 @@ SECTIONS: Final = {
     "verify": verify,
     "stores": stores,
     "record": record,
+    "simulate": simulate,
     "conforms": conforms,
 }
 

@@ -1,0 +1,135 @@
+"""Simulates each node program with its bug until that is found, and without it for a fixed number of runs."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from benchmarks.detection.command_line import CommandLine
+from benchmarks.detection.outcomes import (
+    Outcome,
+    Report,
+    Request,
+    Trial,
+    find_regressions,
+    format_counts,
+    format_table,
+)
+from benchmarks.detection.simulate.bugs import BUGS
+from benchmarks.process import BenchmarkError, call, read_cpu_seconds
+
+NAMES: Final = tuple(BUGS)
+CPU_SECONDS: Final = 30
+CORRECT_RUNS: Final = 36
+QUICK_BUGGY_RUNS: Final = 40
+QUICK_CORRECT_RUNS: Final = 3
+_SEEDS_PER_BUG: Final = 10_000
+
+
+class Search(NamedTuple):
+    trial: Trial
+    runs: int
+    """Including those that failed or were undecided."""
+    undecided: int
+    cpu: float
+
+
+class Pair(NamedTuple):
+    buggy: Search
+    correct: Search
+
+
+def build_node(folder: Path) -> Path:
+    if not shutil.which("go"):
+        raise BenchmarkError("the node programs need Go 1.19 or later, but go is not on the PATH")
+    node = folder.resolve() / "node"
+    call(["go", "build", "-buildvcs=false", "-o", str(node)], Path(__file__).with_name("node"))
+    return node
+
+
+@dataclass(frozen=True)
+class Twin:
+    dscheck: CommandLine
+    node: Path
+    bug: str
+    buggy: bool
+
+    def simulate(self, seed: int, *limit: str) -> Search:
+        setup = BUGS[self.bug]
+        folder = self.node.with_name(f"{self.bug}-{'buggy' if self.buggy else 'correct'}")
+        result_file = folder.with_suffix(".json")
+        shutil.rmtree(folder, ignore_errors=True)
+        result_file.unlink(missing_ok=True)
+        arguments = ["simulate", setup.workload, f"--nodes={setup.nodes}", f"--seed={seed}", *limit]
+        arguments += [f"--fault={fault}" for fault in setup.faults]
+        arguments += [
+            "--workers=1",
+            "--shrink=0",
+            "--no-progress",
+            f"--into={folder}",
+            f"--json={result_file}",
+        ]
+        arguments += ["--", str(self.node), *(["-bug", self.bug] if self.buggy else []), setup.program]
+
+        start = read_cpu_seconds()
+        trial = Trial(self.buggy, self.dscheck.run_in_new_process(*arguments))
+        cpu = read_cpu_seconds() - start
+        if not result_file.exists():
+            return Search(trial, 0, 0, cpu)
+        result = json.loads(result_file.read_text())
+        if reason := result["real_time_reason"]:
+            raise BenchmarkError(f"time cannot be simulated here: {reason}")
+        undecided = len(result["undecided"])
+        return Search(trial, result["runs"] + undecided + bool(result["failure"]), undecided, cpu)
+
+    def search_within_budget(self, seed: int) -> Search:
+        """`--time` is wall-clock time, so on a busy machine further commands use what is left."""
+        total = self.simulate(seed, f"--time={CPU_SECONDS}s")
+        while total.trial.outcome is Outcome.MISSED and (left := CPU_SECONDS - total.cpu) > CPU_SECONDS / 5:
+            more = self.simulate(seed + total.runs, f"--time={left:.1f}s")
+            trial = more.trial if more.trial.outcome is not Outcome.NO_VERDICT else total.trial
+            total = Search(
+                trial, total.runs + more.runs, total.undecided + more.undecided, total.cpu + more.cpu
+            )
+        return total
+
+
+def simulate_pair(dscheck: CommandLine, node: Path, bug: str, seed: int, *, quick: bool) -> Pair:
+    """Each bug has its own seeds, because some share their correct twin."""
+    first = (seed * len(NAMES) + NAMES.index(bug)) * _SEEDS_PER_BUG
+    buggy, correct = Twin(dscheck, node, bug, buggy=True), Twin(dscheck, node, bug, buggy=False)
+    return Pair(
+        buggy.simulate(first, f"--runs={QUICK_BUGGY_RUNS}") if quick else buggy.search_within_budget(first),
+        correct.simulate(first, f"--runs={QUICK_CORRECT_RUNS if quick else CORRECT_RUNS}"),
+    )
+
+
+def _format_pairs(pairs: Mapping[str, Pair]) -> str:
+    rows = []
+    for bug, (buggy, _) in pairs.items():
+        setup = [BUGS[bug].workload, ", ".join(BUGS[bug].faults)]
+        rows.append([f"`{bug}`", *setup, buggy.trial.outcome.value, buggy.runs, f"{buggy.cpu:.1f}"])
+    runs = sum(pair.correct.runs for pair in pairs.values())
+    undecided = sum(pair.correct.undecided for pair in pairs.values())
+    table = format_table(["bug", "workload", "faults", "outcome", "runs", "CPU s"], rows)
+    return f"{table}\n\nThe correct twins had {runs:,} runs, of which {undecided:,} were undecided."
+
+
+def measure(request: Request) -> Report:
+    node = build_node(request.folder)
+    pairs, before, trials = {}, [], []
+    for bug in request.names:
+        if request.baseline:
+            pair = simulate_pair(request.baseline, node, bug, request.seed, quick=request.quick)
+            before += [search.trial for search in pair]
+        pairs[bug] = simulate_pair(request.dscheck, node, bug, request.seed, quick=request.quick)
+        for search in pairs[bug]:
+            trials.append(search.trial)
+            request.on_trial(search.trial)
+    counts = format_counts({"baseline": before, "node programs": trials})
+    regressions = find_regressions(before, trials) if before else []
+    return Report(f"{counts}\n\n{_format_pairs(pairs)}", trials, regressions)
