@@ -210,8 +210,8 @@ def test_a_request_may_be_forwarded_under_its_client_s_name() -> None:
     [
         (b"\x1b[1mstarting \xff", "is not one JSON object"),
         pytest.param(b"[" * 100_000, "is not one JSON object", id="deep"),
-        (b'{"src":"n0","dest":"n1","body":{"x":NaN}}', "is not one JSON object"),
-        (b'{"src":"n0","dest":"n1","body":{"x":1e999}}', "too large"),
+        (b'{"src":"n0","dest":"n1","body":{"x":NaN}}', "has NaN"),
+        (b'{"src":"n0","dest":"n1","body":{"x":1e999}}', "infinite"),
         (b'{"src":"n0","dest":"n3","body":{}}', 'as its "dest"'),
         (b'{"src":[],"dest":"n1","body":{}}', 'as its "src"'),
         (b'{"src":"n0","dest":"n1"}', 'as its "body"'),

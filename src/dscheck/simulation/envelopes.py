@@ -5,18 +5,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Container
-from typing import Any, Final, NamedTuple, NoReturn
+from typing import Any, Final, NamedTuple
 
 SETUP_CLIENT: Final = "c0"
 """It sends `init` and `topology`."""
 _CLIENT: Final = re.compile(r"c[0-9]{1,9}")
-
-
-def _reject_constant(name: str) -> NoReturn:
-    raise ValueError(name)
-
-
-_decode: Final = json.JSONDecoder(parse_constant=_reject_constant).decode
 _encode: Final = json.JSONEncoder(
     ensure_ascii=False, check_circular=False, allow_nan=False, separators=(",", ":")
 ).encode
@@ -46,7 +39,7 @@ def parse_envelope(line: bytes, servers: Container[str]) -> Envelope:
     `src` need not be the writer: a node forwards a request by changing only its `dest`.
     """
     try:
-        data = _decode(line.decode(errors="replace"))
+        data = json.loads(line.decode(errors="replace"))
     except (ValueError, RecursionError):
         data = None
     if not isinstance(data, dict):
@@ -60,4 +53,4 @@ def parse_envelope(line: bytes, servers: Container[str]) -> Envelope:
     try:
         return build_envelope(data["src"], data["dest"], data["body"])
     except (ValueError, RecursionError):
-        raise ValueError("has a number that is too large, or is nested too deeply") from None
+        raise ValueError("has NaN or an infinite number, or is nested too deeply") from None
