@@ -94,6 +94,7 @@ nav:
       - tutorial/first-history.md
       - tutorial/first-log.md
       - tutorial/first-adapter.md
+      - tutorial/first-simulation.md
       - from-tla.md
   - How-to:
       - how-to/begin.md
@@ -124,6 +125,7 @@ nav:
       - how-to/record-cluster.md
       - how-to/record-s3.md
       - how-to/record-your-own.md
+      - how-to/simulate.md
       - how-to/shared-code.md
   - Models:
       - models/index.md
@@ -148,6 +150,9 @@ nav:
           - reference/statistics.md
           - reference/verification-json.md
           - reference/account-json.md
+      - Simulation:
+          - reference/simulation.md
+          - reference/simulation-workloads.md
       - reference/compatibility.md
   - Explanation:
       - Models:

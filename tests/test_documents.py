@@ -14,6 +14,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import sys
 from contextlib import chdir
 from difflib import ndiff
 from pathlib import Path
@@ -32,13 +33,14 @@ from markdown_examples import (
     parse_blocks,
     parse_commands,
 )
+from simulation.conftest import needs_supervisor  # noqa: F401 - a fixture
 from source_tree import ROOT, list_files
 
 DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
-    *("first-log", "first-adapter", "follow", "mutate"),
+    *("first-log", "first-adapter", "follow", "mutate", "first-simulation"),
 }
 
 
@@ -48,7 +50,12 @@ def make_case(document: Path):
 
 
 @pytest.mark.parametrize("document", [make_case(document) for document in DOCUMENTS])
-def test_examples_are_true(document: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_examples_are_true(
+    document: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    if "$ dscheck simulate " in document.read_text("utf-8"):
+        request.getfixturevalue("needs_supervisor")
+        monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)  # for `python3`
     if "$ go " in document.read_text("utf-8"):
         monkeypatch.setenv("PATH", f"{os.environ['PATH']}{os.pathsep}/usr/local/go/bin")
         if shutil.which("go") is None:

@@ -15,7 +15,7 @@ from typing import Any, Final
 from dscheck.common.formatting import join_first
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.consistency.verification import Verification
-from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.envelopes import is_client
 from dscheck.simulation.trace import Fault, Message, Run
 
 _HEADER_FIELDS: Final = ("type", "msg_id", "in_reply_to")
@@ -124,11 +124,10 @@ def _list_log_lines(run: Run) -> Iterator[LogEvent]:
 
 
 def _list_messages(run: Run, verification: Verification | None) -> Iterator[MessageEvent]:
-    servers = {*run.settings.node_names, *SERVICE_NAMES}
     intervals = _find_witness_intervals(verification) if verification is not None else {}
     witness_requests: set[tuple[str, str]] = set()
     for number, message in enumerate(run.messages, 1):
-        client = next((name for name in (message.sender, message.receiver) if name not in servers), None)
+        client = next(filter(is_client, (message.sender, message.receiver)), None)
         event = MessageEvent(message.sent, message, number, client, is_witness=False)
         if message.receiver in intervals:
             event.is_witness = (message.receiver, str(event.body.get("in_reply_to"))) in witness_requests
