@@ -73,8 +73,12 @@ class _Layout:
         return self.lanes.get(name, self.lanes[_CLIENT_LANE])
 
     def find_y(self, time: int) -> float:
-        """Return the top of the first row at or after a time."""
-        return _ROW_HEIGHT * bisect_left(self.rows, time, key=lambda row: row.time)
+        """Return the top of the first row at or after a time, but below a pause that ends just then."""
+        index = bisect_left(self.rows, time, key=lambda row: row.time)
+        row = self.rows[min(index, len(self.rows) - 1)]
+        if isinstance(row, FaultEvent) and row.is_end and row.time == time:
+            index += 1
+        return _ROW_HEIGHT * index
 
 
 def draw_sequence_diagram(run: Run, verification: Verification | None) -> str:
@@ -113,7 +117,7 @@ def _render_legend(layout: _Layout) -> str:
     if layout.first_witness:
         legend += ' <a href="#witness">The calls that show the violation</a> are highlighted.'
     if omitted := [event for row in layout.rows if isinstance(row, Gap) for event in row.events]:
-        legend += f" Left out: {_count_events(omitted)}. The run's folder has the messages and logs."
+        legend += f" Left out: {_count_events(omitted)}. A saved run's folder has the messages and logs."
     return element("p", legend, class_="note")
 
 

@@ -12,7 +12,6 @@ from functools import cached_property
 from itertools import accumulate
 from typing import Any, Final
 
-from dscheck.common.formatting import join_first
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.consistency.verification import Verification
 from dscheck.simulation.envelopes import is_client
@@ -69,10 +68,9 @@ class FaultEvent:
 
     @property
     def text(self) -> str:
-        subject = f"{self.fault.name} of {join_first(self.fault.nodes)}"
+        description = f"{self.fault.name}: {self.fault.detail}"
         if self.is_end:
-            return f"{subject} ends"
-        description = f"{self.fault.name}: {self.fault.detail}" if self.fault.detail else subject
+            return f"end of {description}"
         return description if self.fault.has_struck else f"{description} (no effect)"
 
 
