@@ -91,6 +91,10 @@ impl Streams {
         Ok(())
     }
 
+    pub fn has_unread_input(&self) -> bool {
+        os::is_ready(&self.stdin.read_end, libc::POLLIN)
+    }
+
     pub fn is_captured(&self, file: &Metadata) -> bool {
         self.stdout.is(file) || self.stderr.is(file)
     }

@@ -14,6 +14,7 @@ pub const TIMESPEC: Time = 1;
 pub const TIMEVAL: Time = MICROSECOND;
 /// Linux lets a sleep last this much longer by default.
 const TIMER_SLACK: Time = 50 * MICROSECOND;
+const MAX_OVERSLEEP: Time = 8 * MILLISECOND;
 
 /// Reads a `timespec` or a `timeval`. A null pointer means no time limit.
 pub fn read_time(thread: Tracee, address: u64, unit: Time) -> Time {
@@ -80,7 +81,7 @@ impl Supervisor {
         true
     }
 
-    pub(super) fn sleep(&self, call: &Call) -> Action {
+    pub(super) fn sleep(&mut self, call: &Call) -> Action {
         let [first, flags, request, ..] = call.arguments;
         let read = |address| read_time(call.thread, address, TIMESPEC);
         let deadline = match call.number {
@@ -88,7 +89,16 @@ impl Supervisor {
             _ if flags as i32 & libc::TIMER_ABSTIME == 0 => self.clock.after(read(request)),
             _ => self.clock.time_of(first as i32, read(request)),
         };
-        Action::Wait(Event::Nothing, deadline.saturating_add(TIMER_SLACK))
+        let is_back_off = deadline < self.clock.after(TIMER_SLACK);
+        let slack = if is_back_off { self.draw_oversleep() } else { TIMER_SLACK };
+        Action::Wait(Event::Nothing, deadline.saturating_add(slack))
+    }
+
+    /// No program can keep time with sleeps that are shorter than the slack, so they are a way of polling.
+    /// Go's runtime makes 50 of them after each wake-up. They last longer, unless that could delay input.
+    fn draw_oversleep(&mut self) -> Time {
+        let limit = if self.streams.has_unread_input() { TIMER_SLACK } else { MAX_OVERSLEEP };
+        TIMER_SLACK + self.schedule.draw_duration(limit)
     }
 
     pub(super) fn interrupt_sleep(&self, call: &Call, deadline: Time) -> Action {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import socket
@@ -12,7 +13,6 @@ from contextlib import closing, suppress
 from pathlib import Path
 from tempfile import gettempdir
 from typing import Any, Final
-from weakref import WeakSet
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
@@ -58,7 +58,7 @@ class SupervisedHost(Host):
         if not hasattr(_engine, "Supervisor"):
             raise UnsupportedError("the supervisor needs Linux on x86-64")
         self._program = program
-        self._machines: WeakSet[Machine] = WeakSet()
+        self._machines: list[_SupervisedMachine] = []
         self._control, launcher_end = socket.socketpair()
         with launcher_end:
             self._launcher = subprocess.Popen(
@@ -97,7 +97,7 @@ class SupervisedHost(Host):
             socket.send_fds(self._control, [b"."], [supervisor_end.fileno()])
         configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, self._visible)
         machine = _SupervisedMachine(program, launcher.Connection(own_end), configuration)
-        self._machines.add(machine)
+        self._machines = [one for one in (*self._machines, machine) if not one.is_closed]
         return machine
 
     def close(self) -> None:
@@ -113,7 +113,7 @@ class SupervisedHost(Host):
 class _SupervisedMachine(Machine):
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
         super().__init__()
-        self._program, self._connection, self._is_closed = program, connection, False
+        self._program, self._connection, self.is_closed = program, connection, False
         try:
             self._folder: str = self._request("create a machine for a node", configuration)
         except BaseException:
@@ -134,7 +134,13 @@ class _SupervisedMachine(Machine):
         variables = {"TMPDIR": self._folder, **self._program.environment}
         environment = [os.fsencode(f"{name}={value}") for name, value in sorted(variables.items())]
         command = [os.fsencode(word) for word in self._program.command]
-        self._request(f"start {self._program.command[0]}", ("start", (command, environment, seed)))
+        try:
+            self._request(f"start {self._program.command[0]}", ("start", (command, environment, seed)))
+        except _SupervisorError as error:
+            if error.reason.startswith((os.strerror(errno.ENOEXEC), os.strerror(errno.ENOENT))):
+                remedy = "build it for this system; a script needs a valid `#!` line with a Unix line end"
+                raise DscheckError(f"{error}; {remedy}") from error
+            raise
 
     def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
         request = ("run", (now, until, self.clock_offset, data, stop_at_output))
@@ -154,8 +160,8 @@ class _SupervisedMachine(Machine):
         return count
 
     def close(self) -> None:
-        if not self._is_closed:
-            self._is_closed = True
+        if not self.is_closed:
+            self.is_closed = True
             self._connection.close()
 
 
