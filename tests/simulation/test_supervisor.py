@@ -88,7 +88,8 @@ WAITS = {
     "sigtimedwait": "assert signal.sigtimedwait([14], 1000) is None",
     "timerfd": f"t = libc.timerfd_create(1, 0); libc.timerfd_settime(t, 0, {IN_1000_SECONDS}, None)\n"
     "assert os.read(t, 8)[0] == 1",
-    "POSIX timer": "rt, t = ctypes.CDLL('librt.so.1'), ctypes.c_long(); rt.timer_create(1, None, ctypes.byref(t))\n"
+    "POSIX timer": "rt, t = ctypes.CDLL('librt.so.1'), ctypes.c_long()\n"
+    "rt.timer_create(1, None, ctypes.byref(t))\n"
     f"signal.signal(14, lambda *_: 0); rt.timer_settime(t, 0, {IN_1000_SECONDS}, None); signal.pause()",
 }
 
@@ -259,7 +260,8 @@ def test_isolated_machines_share_no_temporary_folder(boot):
 @pytest.mark.parametrize("isolate", [True, False])
 def test_a_node_cannot_reach_the_hosts_network(boot, isolate):
     with socket.create_server(("127.0.0.1", 0)) as server:
-        code = f"import _socket\ntry: _socket.socket().connect({server.getsockname()})\nexcept OSError: print('no')"
+        connect = f"_socket.socket().connect({server.getsockname()})"
+        code = f"import _socket\ntry: {connect}\nexcept OSError: print('no')"
         machine = boot(code, isolate=isolate)
         assert finish(machine) == "no"
     assert machine.caveats.system_calls == {"connect" if isolate else "socket"}
