@@ -215,7 +215,7 @@ def _describe_message(event: MessageEvent) -> _Note:
         timing += f", received at {message.received / SECOND:.6f} s"
     suffix = f" ({remark})" if remark else ""
     line = _fit(message.line.decode(errors="replace"), _TOOLTIP_CHARS)
-    css_class = "lost" if state == "lost" else message.fate
+    css_class: str = "lost" if state == "lost" else message.fate
     if event.is_witness:
         css_class += " witness"
     return _Note(css_class, summary + suffix, f"{timing}{suffix}\n{line}")
