@@ -170,6 +170,7 @@ def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None
 
 
 @pytest.mark.parametrize("error", [KeyboardInterrupt(), LimitReached("time")])
+@pytest.mark.slow
 def test_interrupted_shrinking_keeps_the_best_plan(error: BaseException) -> None:
     progress = interrupt_when(lambda counters: counters.get("steps", 20) < 20, error)
     result = run(SendsOnce, faults=["partition"], progress=progress, into="saved")
@@ -237,6 +238,7 @@ def test_nothing_tested_is_undecided(program: type[Echo], faults: list[str], rea
     assert run(program, faults=faults, runs=2, allow_vacuous=True)
 
 
+@pytest.mark.slow
 def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     result = run(SometimesChatty, max_messages=99).check()
     assert 0 < len(result.undecided) == 10 - result.runs

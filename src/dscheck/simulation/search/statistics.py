@@ -21,6 +21,8 @@ _QUANTILES: Final = {"median": 0.5, "p95": 0.95, "p99": 0.99, "max": 1.0}
 
 @dataclass
 class Statistics:
+    operations: int = 0
+    """All calls, including the final reads."""
     outcomes: defaultdict[str, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
     injected: Counter[str] = field(default_factory=Counter)
@@ -45,21 +47,19 @@ class Statistics:
         counts.messages.update(all=len(sent), servers=internal)
         history = None if trial.check.verification is None else trial.check.verification.history
         if history is not None and history.invoke_time is not None and history.return_time is not None:
+            counts.operations = len(history)
             latencies = (history.return_time - history.invoke_time)[history.outcome == OK] / MILLISECOND
             counts.latencies.update(float(f"{latency:.3g}") for latency in latencies.tolist())
         return counts
 
     def update(self, other: Statistics) -> None:
+        self.operations += other.operations
         for name, parts in other.outcomes.items():
             self.outcomes[name].update(parts)
         self.injected.update(other.injected)
         self.struck.update(other.struck)
         self.messages.update(other.messages)
         self.latencies.update(other.latencies)
-
-    @property
-    def operations(self) -> int:
-        return sum(parts.total() for parts in self.outcomes.values())
 
     def list_exercises(self) -> Iterator[Exercise]:
         for name, parts in sorted(self.outcomes.items()):
