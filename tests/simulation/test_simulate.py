@@ -83,10 +83,16 @@ class Irregular(SendsOnce):
 
 
 class SometimesChatty(Echo):
+    one_in = 10
+
     def on_init(self, message: Json) -> None:
         super().on_init(message)
-        for _ in range(100 if self.machine.seeds[0] % 5 == 0 else 0):
+        for _ in range(100 if self.machine.seeds[0] % self.one_in == 0 else 0):
             self.send(self.peers[0], "chat")
+
+
+class OftenChatty(SometimesChatty):
+    one_in = 3
 
 
 class RecordsCores(Echo):
@@ -146,6 +152,7 @@ def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
     assert result.verdict is Verdict.VIOLATED
     assert {type(step) for step in result.failure.plan.steps} == {FaultStep, CallStep}
     assert result.failure.needed_faults == ("partition",)
+    assert "c1 calls n" in str(result)
     assert result.sentence().endswith("shrunk to 2, and it repeats exactly")
 
 
@@ -248,6 +255,16 @@ def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     line = f"echo --max-messages 99 --seed {seed} --runs 1 --allow-vacuous"
     assert run_command(line, SometimesChatty).exit_code == 3
     assert "limit of 99 messages" in dscheck("replay", f"echo-{seed}").stdout
+
+
+def test_mostly_undecided_runs_are_no_pass() -> None:
+    result = run(OftenChatty, max_messages=99)
+    assert (result.runs > 0, result.verdict) == (True, Verdict.UNDECIDED)
+    assert "more runs were undecided than passed" in result.sentence()
+
+
+def test_missing_separator_is_suggested() -> None:
+    assert "put -- before" in dscheck("simulate", "echo", "python3", "-u", "node.py").stderr
 
 
 def test_runs_that_differ_are_reported() -> None:

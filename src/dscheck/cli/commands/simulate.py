@@ -41,7 +41,20 @@ def _parse_variable(text: str) -> tuple[str, str]:
     return name, value
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+class _SimulateCommand(SectionedCommand):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Suggest `--` for an unknown option that may be the node's."""
+        has_separator = "--" in args
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            if has_separator:
+                raise
+            hint = "If it is an option of your program, put -- before the program."
+            raise click.UsageError(f"{error.format_message()} {hint}", ctx) from None
+
+
+@click.command(cls=_SimulateCommand, no_args_is_help=True)
 @click.argument("workload")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @request_options(

@@ -55,6 +55,10 @@ class Replay(Simulation):
         """Yield nothing: a replay does not test which faults are needed."""
         yield from ()
 
+    def _list_next_steps(self) -> Iterator[Fact]:
+        if self.folder or self._example.run.digest != self._saved.digest:
+            yield from super()._list_next_steps()
+
 
 def replay_folder(
     folder: Path,

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import format_duration, format_size, join_with_and, plural, shorten
+from dscheck.common.formatting import format_duration, format_size, join_first, join_with_and, plural, shorten
 from dscheck.common.limits import STOP_REASONS
 from dscheck.common.option_names import current_formatter, format_keyword, format_option
 from dscheck.common.outcome import Outcome
@@ -36,7 +36,7 @@ from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
-from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, quote_log
+from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, list_witness_rows, quote_log
 from dscheck.simulation.trace import Run
 
 _SHOWN_STEPS: Final = 20
@@ -158,7 +158,12 @@ class Simulation(Outcome):
         return f"the simulation is undecided: {reason}"
 
     def report(self) -> Report:
-        blocks = [*self._explain_failure(), Facts(list(self._list_facts())), Figure(self._draw_example)]
+        blocks = [
+            *self._explain_failure(),
+            Facts(list(self._list_facts())),
+            Facts(list(self._list_next_steps())),
+            Figure(self._draw_example),
+        ]
         return Report(self.sentence(), self.verdict, blocks)
 
     def _explain_failure(self) -> Iterator[Block]:
@@ -171,6 +176,7 @@ class Simulation(Outcome):
             yield Preformatted([Line("note", f"  {line}") for line in quote_log(run, run.failure.node)])
         elif self.failure.verification is not None:
             yield self.failure.verification.report().blocks[0]  # the anomalies
+            yield Paragraph(_describe_clients(run, self.failure.verification), "note")
 
     def _list_facts(self) -> Iterator[Fact]:
         yield from self._list_faults()
@@ -191,7 +197,6 @@ class Simulation(Outcome):
             yield from (Fact(title, text, "warning") for title, text in self.account.doubt_rows())
         if not self.account.strict:  # otherwise the warnings are among the doubts
             yield from map(Fact.warning, self.account.warnings)
-        yield from self._list_next_steps()
 
     def _list_faults(self) -> Iterator[Fact]:
         if self.failure is None:
@@ -297,7 +302,8 @@ def _tabulate_steps(run: Run) -> Table:
     rows, counts = [], Counter[type]()
     for step, description in zip(run.plan.steps, run.step_descriptions, strict=True):
         counts[type(step)] += 1
-        if counts[type(step)] <= _SHOWN_STEPS:
+        was_reached = run.start_time and run.start_time + step.time <= run.simulated_time
+        if was_reached and counts[type(step)] <= _SHOWN_STEPS:
             cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
             rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
     if hidden := len(run.plan.steps) - len(rows):
@@ -307,6 +313,14 @@ def _tabulate_steps(run: Run) -> Table:
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")
         )
     return Table((), rows, right_aligned=[0])
+
+
+def _describe_clients(run: Run, verification: Verification) -> str:
+    """Return which node each client of the first witness called."""
+    clients = {verification.history.operation(row).process for row in list_witness_rows(verification)}
+    nodes = {message.sender: message.receiver for message in run.messages if message.sender in clients}
+    calls = [f"{client} calls {node}" for client, node in nodes.items()]
+    return f"{join_first(calls, 8)}; the lines are those of history.jsonl" if calls else ""
 
 
 def render_junit(simulation: Simulation) -> str:

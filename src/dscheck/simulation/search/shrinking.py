@@ -14,7 +14,7 @@ import numpy as np
 
 from dscheck.common.limits import Budget
 from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, CallStep, FaultStep, Plan, Step
-from dscheck.simulation.search.trial import Trial
+from dscheck.simulation.search.trial import Trial, list_witness_rows
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
 
@@ -166,11 +166,9 @@ def _list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
     """
     if (verification := trial.check.verification) is None:
         return set()
-    history = verification.history
-    anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
-    if not anomalies or history.invoke_time is None or history.return_time is None:
+    history, rows = verification.history, list_witness_rows(verification)
+    if not rows or history.invoke_time is None or history.return_time is None:
         return set()
-    rows = list(anomalies[0].witness.operations)
     times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]
     earlier = history.invoke_time[np.isin(history.return_time, times)]
     return {int(time) - trial.run.start_time for time in (*times, *earlier)}

@@ -104,11 +104,12 @@ class Tally:
             "passed": self.passed,
             "failed": int(self.has_failure),
             "undecided": len(self.undecided),
-            "repeated exactly": self.repeated - len(self.differing),
         }
         runs = Exercise("run", self.total, {name: count for name, count in parts.items() if count})
+        identical = {"identical": self.repeated - len(self.differing)}
+        repetitions = [Exercise("repetition", self.repeated, identical)] if self.repeated else []
         return Account(
-            exercised=(runs, *self.statistics.list_exercises()) if self.total else (),
+            exercised=(runs, *repetitions, *self.statistics.list_exercises()) if self.total else (),
             left_out=tuple(self._list_omissions()),
             assumptions=(*_list_assumptions(runner), *self._assumptions),
             untested=tuple(self._list_doubts(runner)),
@@ -129,6 +130,9 @@ class Tally:
         if self.total == len(self.vacuous) + len(self.undecided):
             yield next(iter(self.vacuous.values()))
             return
+        if len(self.undecided) > self.passed:
+            first = next(iter(self.undecided.values()))
+            yield Doubt(f"more runs were undecided than passed: {first.reason}", first.remedy)
         for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
             if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
                 yield Doubt(f"no {name} succeeded in a run that passed", "see the nodes' logs")

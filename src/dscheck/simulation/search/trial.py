@@ -16,6 +16,7 @@ from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.verification import Verification
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
@@ -175,6 +176,12 @@ def require_start(run: Run) -> None:
             "Each node starts in an empty folder, with its own /tmp and few environment variables. "
             f"Name files by their paths, and set variables with {format_option('env')}.",
         )
+
+
+def list_witness_rows(verification: Verification) -> list[int]:
+    """Return the operations that show the first anomaly."""
+    anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
+    return list(anomalies[0].witness.operations) if anomalies else []
 
 
 def quote_log(run: Run, node: str) -> list[str]:
