@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from contextlib import closing
@@ -34,7 +35,7 @@ OWNER = """
 import sys, time
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
-machine = RealTimeHost(Program.resolve(["sh", "-c", "sleep 600 & echo $! $PWD; wait"])).create_machine()
+machine = RealTimeHost(Program.resolve(["sh", "-c", "sleep 600 & echo $!; wait"])).create_machine()
 machine.start(0)
 while not (output := machine.run(0, 0).output):
     time.sleep(0.01)
@@ -66,6 +67,15 @@ def test_an_exit_is_reported_with_the_log() -> None:
     assert (run.failure, run.logs) == (("exit", "n0", "n0 exited with status 3"), {"n0": b"bye\n"})
 
 
+def test_a_node_does_not_inherit_the_signal_mask_of_a_worker() -> None:
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+    try:
+        run = run_node(sys.executable, "-c", "from signal import *; exit(pthread_sigmask(SIG_BLOCK, []))")
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    assert run.logs["n0"] == b"set()\n"
+
+
 def test_a_script_without_an_interpreter_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "node").touch(0o755)
     with pytest.raises(DscheckError, match="#! line"):
@@ -76,6 +86,6 @@ def test_nothing_outlives_a_killed_dscheck(tmp_path: Path) -> None:
     command, environment = [sys.executable, "-c", OWNER], {**os.environ, "TMPDIR": str(tmp_path)}
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment) as owner:
         assert owner.stdout is not None
-        child, folder = owner.stdout.readline().decode().split()
+        child = owner.stdout.readline()
         owner.kill()
-    assert wait_until(lambda: parent_of(int(child)) is None and not Path(folder).exists(), 60)
+    assert wait_until(lambda: parent_of(int(child)) is None and not any(tmp_path.iterdir()), 60)

@@ -54,6 +54,8 @@ def test_missing_replication_is_caught(workload: str, phrase: str) -> None:
         ("broadcast", "read", {"messages": [False]}, "array of integers"),
         ("g-set", "read", {"value": [7]}, "no client has sent 7"),
         ("g-counter", "read", {"value": 1.0}, "must be an integer"),
+        ("g-counter", "read", {"value": -1}, "deltas so far"),
+        ("pn-counter", "read", {"value": 999}, "deltas so far"),
         ("lin-kv", "read", {"type": "read_ok", "value": True}, "only integers"),
         ("txn-list-append", "txn", {"txn": []}, "repeat the request"),
         ("txn-rw-register", "txn", {"txn": [["r"], 3]}, "repeat the request"),
@@ -134,3 +136,21 @@ def test_level_names() -> None:
         resolve_levels(factory, ["serialisable"])
     with pytest.raises(DscheckError, match="does not wait"):
         resolve_levels(find_workload("lin-kv"), ["eventual"])
+
+
+@pytest.mark.parametrize(
+    ("workload", "level"),
+    [("broadcast", "serializable"), ("echo", "convergent"), ("txn-list-append", "linearizable")],
+)
+def test_unfit_level_is_refused_without_a_run(workload: str, level: str) -> None:
+    with pytest.raises(DscheckError, match=f"the workload {workload} has"):
+        resolve_levels(find_workload(workload), [level])
+
+
+def test_final_read_that_fails_after_a_stale_poll_shows_no_loss() -> None:
+    replies: list[Body] = [{"msgs": None}, {"type": "error", "code": 11}]
+    server, faults = Server("kafka"), cycle(replies)
+    exchange = Exchange(
+        "kafka", lambda node, body: server(node, body) | (next(faults) if body["type"] == "poll" else {})
+    )
+    assert exchange.check().verdict is Verdict.UNDECIDED

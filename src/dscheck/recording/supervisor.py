@@ -97,6 +97,7 @@ def _supervise(request: dict[str, Any]) -> int:
     signal.set_wakeup_fd(wakeup)
     for number in (signal.SIGCHLD, signal.SIGCONT, signal.SIGTERM):
         signal.signal(number, lambda *_: None)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])  # the server would inherit the mask of dscheck's thread
     _prctl(_PR_SET_CHILD_SUBREAPER, 1)
     _prctl(_PR_SET_PDEATHSIG, signal.SIGCONT)  # which also wakes a supervisor that was stopped
     try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import NamedTemporaryFile
@@ -15,19 +16,24 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.caveats.vacuity import measure_activity
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
+from dscheck.consistency.level_result import undecided_if_violated
 from dscheck.consistency.levels import resolve
 from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.formats import native
 from dscheck.histories.history import OK, History
+from dscheck.simulation.clients import Clients
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WorkloadFactory
+from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
 """A comma, unless it separates the parameters of one level."""
 _NOTHING_TESTED: Final = "nothing was tested"
 _READ_WRITE_TYPES: Final = ("register", "cas-register", "set", "counter", "log", "list-append", "rw-register")
+_SETTLED_LEVELS: Final = ("convergent", "lossless")
+"""If no read is marked as final, these levels take the last ones, which may rightly be stale."""
+_SAMPLE_STEPS: Final = 50
 _FAILURE_PHRASES: Final = {
     "exit": "has a node that exited",
     "broken line": "has a node that broke the protocol",
@@ -58,10 +64,24 @@ class RunCheck:
 
 
 def resolve_levels(workload_factory: WorkloadFactory, consistency: Sequence[str] = ()) -> tuple[str, ...]:
-    """Return the canonical levels to check. Raises DscheckError for an unknown one.
+    """Return the canonical levels to check. Raises DscheckError if one is unknown or does not apply."""
+    levels = _choose_levels(workload_factory, consistency)
+    if workload_factory.source in WORKLOADS and levels != _choose_levels(workload_factory, ()):
+        _verify(_record_sample(workload_factory), workload_factory, levels, seconds=5)
+    return levels
 
-    The requested levels replace the workload's, unless they only concern availability.
-    """
+
+def _record_sample(workload_factory: WorkloadFactory) -> History:
+    """Return a history of calls without replies. The checker refuses a level that does not apply to it."""
+    clients = Clients(workload_factory, ["n0"], 0, lambda: 0, send=lambda *_: None, schedule=lambda *_: None)
+    with closing(clients):
+        for number in range(_SAMPLE_STEPS):
+            clients.start_step("n0", number)
+    return replace(_read_history(clients.recorder.to_bytes()), name=f"the workload {workload_factory.name}")
+
+
+def _choose_levels(workload_factory: WorkloadFactory, consistency: Sequence[str]) -> tuple[str, ...]:
+    """The requested levels replace the workload's, unless they only concern availability."""
     levels = _parse_levels([consistency] if isinstance(consistency, str) else consistency)
     if all(level.startswith(availability.LEVEL) for level in levels):
         levels = [*_parse_levels([workload_factory.workload_class.verify_level]), *levels]
@@ -84,13 +104,10 @@ def check_run(
     """Check a run within a time limit. Raises DscheckError if a level does not apply to the workload."""
     verification = None
     if run.outcomes:
-        verification = verify(
-            _read_history(run.history),
-            model=getattr(workload_factory.workload_class, "specification", None),
-            consistency=resolve_levels(workload_factory, consistency),
-            time=seconds,
-            raise_on_interrupt=True,
-        )
+        history, levels = _read_history(run.history), _choose_levels(workload_factory, consistency)
+        verification = _verify(history, workload_factory, levels, seconds)
+        if run.limit or (workload_factory.needs_settling and history.final is None):
+            verification = _discount_unsettled(verification)
     if run.failure:
         phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
         return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
@@ -104,6 +121,21 @@ def check_run(
     if verification.verdict is Verdict.HOLDS:
         return RunCheck(Verdict.HOLDS, _format_phrase(verification), verification)
     return _build_undecided(run, verification, _explain_undecided(verification))
+
+
+def _verify(
+    history: History, workload_factory: WorkloadFactory, levels: Sequence[str], seconds: float | None
+) -> Verification:
+    model = getattr(workload_factory.workload_class, "specification", None)
+    return verify(history, model=model, consistency=levels, time=seconds, raise_on_interrupt=True)
+
+
+def _discount_unsettled(verification: Verification) -> Verification:
+    results = (
+        undecided_if_violated(one, "the final reads are missing") if one.level in _SETTLED_LEVELS else one
+        for one in verification.level_results
+    )
+    return replace(verification, level_results=tuple(results))
 
 
 def _read_history(content: bytes) -> History:

@@ -6,8 +6,9 @@ node and has at most one pending request. After an indeterminate call, a new cli
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from random import Random
@@ -37,6 +38,15 @@ class _ClientState:
     processes: capture.Client
     memory: dict[Any, Any]
     last_msg_id: int = 0
+    last_type: str = ""
+
+
+@dataclass(slots=True)
+class _Traffic:
+    """The times of the requests of one type to one node."""
+
+    last_reply: int = -1
+    later_requests: list[int] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +109,7 @@ class Clients:
         """The suspended steps, by client and `msg_id`."""
         self._unmatched: dict[str, Body] = {}
         """The last message to each client that is not a reply. It may explain a timeout."""
+        self._traffic = defaultdict[tuple[str, str], _Traffic](_Traffic)
 
     @property
     def is_idle(self) -> bool:
@@ -109,6 +120,20 @@ class Clients:
     def outcomes(self) -> dict[str, dict[str, int]]:
         """The number of ok, failed and unknown calls of each function."""
         return count_outcomes(self.recorder.lines)
+
+    def count_unanswered(self, since: int) -> dict[tuple[str, str], int]:
+        """Count the requests since a time, for each node and type that owes a reply and gave none since."""
+        return {
+            target: sum(time >= since for time in traffic.later_requests)
+            for target, traffic in self._traffic.items()
+            if traffic.later_requests and traffic.last_reply < since
+        }
+
+    def reset_final_reads(self) -> None:
+        """Let the next final read of each node start from the beginning."""
+        self.read_nodes.clear()
+        self.unread_nodes.clear()
+        self._final_memories = {node: {} for node in self._nodes}
 
     def start_step(self, node: str, number: int) -> None:
         """Start one `act`. Its random choices, keys and unique values depend only on the seed and number."""
@@ -128,6 +153,7 @@ class Clients:
         if type(body.get("in_reply_to")) is not int:
             self._unmatched[client] = body
         elif step := self._waiting.pop((client, body["in_reply_to"]), None):
+            self._traffic[step.client.node, step.client.last_type] = _Traffic(self._now())
             self._resume(step, Reply(str(sender) if sender in self._nodes else step.client.node, body))
 
     def close(self) -> None:
@@ -177,6 +203,8 @@ class Clients:
             self.descriptions[step.number] = (f"{earlier}, then " if earlier else "") + _describe(request)
         client = step.client
         client.last_msg_id += 1
+        client.last_type = request["type"]
+        self._traffic[client.node, client.last_type].later_requests.append(self._now())
         self._waiting[client.name, client.last_msg_id] = step
         self._schedule(self._now() + self._timeout, partial(self._time_out, client.name, client.last_msg_id))
         self._send(client.name, client.node, {**request, "msg_id": client.last_msg_id})

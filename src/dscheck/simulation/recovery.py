@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import cycle
+from random import Random
 from typing import Final
 
 from dscheck.common.account import Account, Doubt
@@ -18,6 +19,8 @@ _OVERTIME: Final = 2 * SECOND
 """The time for further final reads, where the read of one node is enough."""
 _MAX_EXTENSIONS: Final = 10
 """A step or final read may consist of many requests, so it gets the time limit this many times."""
+_MIN_IGNORED: Final = 3
+"""Fewer requests without a reply do not show that a node is stuck."""
 
 
 class Recovery:
@@ -43,15 +46,29 @@ class Recovery:
         self._start = events.now
         events.advance(max(0, world.network.last_late_arrival - events.now))
         events.advance(SECOND, lambda: self._clients.is_idle)
-        self._probe()
+        reads_first = self._should_read_first()
+        if reads_first:
+            self._finish()
+        if not reads_first or self._list_nodes_to_probe():
+            self._probe()
+            self._finish()
+        return self._build_account()
+
+    def _should_read_first(self) -> bool:
+        """A further write may repair a lost update, so half of the runs also read before it."""
+        is_chosen = Random(f"{self._world.surroundings.seed} recovery").random() < 0.5
+        return is_chosen and self._had_faults and self._world.workload.needs_settling
+
+    def _finish(self) -> None:
+        """Let the calls end, and take the final reads. Raises RunEnded if a node hangs."""
+        workload, events = self._world.workload, self._events
         self._wait_for_clients()
-        if world.workload.has_final_read:
-            if world.workload.needs_settling:
+        if workload.has_final_read:
+            if workload.needs_settling:
                 events.advance(self._settle)
             self._read_every_node()
         if events.now - self._start >= self._timeout and (silent := self._list_silent_nodes()):
             raise RunEnded(silent[0].describe_hang(events.now - self._start))
-        return self._build_account()
 
     def _count_successes(self) -> dict[str, int]:
         return {name: counts["ok"] for name, counts in self._clients.outcomes.items() if counts["ok"]}
@@ -69,15 +86,24 @@ class Recovery:
         nodes = self._world.nodes.values()
         return [node for node in nodes if node.ignored_requests and node.last_output <= self._start]
 
+    def _list_unresponsive(self) -> list[str]:
+        """Return the nodes that ignore some type of request, even if they send other messages."""
+        return [name for name, _ in self._clients.count_unanswered(self._start)]
+
+    def _list_nodes_to_probe(self) -> list[str]:
+        if self._list_unrecovered():
+            return list(self._world.nodes)
+        return [*self._list_unresponsive(), *(node.name for node in self._list_silent_nodes())]
+
     def _probe(self) -> None:
         """Make further calls until each function has succeeded again, and no node ignores its requests."""
         end = self._events.now + self._timeout
-        for node in cycle(self._world.nodes.values()):
-            unrecovered, silent = self._list_unrecovered(), self._list_silent_nodes()
-            if self._events.now >= end or not (unrecovered or silent):
+        for name in cycle(self._world.nodes):
+            wanted = self._list_nodes_to_probe()
+            if self._events.now >= end or not wanted:
                 return
-            if unrecovered or node in silent:
-                self._clients.start_step(node.name, next(self._numbers))
+            if name in wanted:
+                self._clients.start_step(name, next(self._numbers))
                 self._events.advance(_RETRY_INTERVAL)
                 self._events.advance(SECOND // 2, lambda: self._clients.is_idle)
 
@@ -89,6 +115,7 @@ class Recovery:
         return [name for name in self._world.nodes if name not in self._clients.read_nodes]
 
     def _read_every_node(self) -> None:
+        self._clients.reset_final_reads()
         end = self._events.now + self._timeout
         while self._events.now < end and self._clients.is_idle:
             for name in self._list_unread():
@@ -96,7 +123,7 @@ class Recovery:
             self._wait_for_clients()
             if not self._list_unread():
                 return
-            if self._has_read_enough() and not self._list_silent_nodes():
+            if self._has_read_enough() and not (self._list_silent_nodes() or self._list_unresponsive()):
                 end = min(end, self._events.now + _OVERTIME)
             self._events.advance(5 * _RETRY_INTERVAL)
 
@@ -105,6 +132,16 @@ class Recovery:
         return (
             not self._list_unread() if self._world.workload.needs_settling else bool(self._clients.read_nodes)
         )
+
+    def _list_ignored_requests(self) -> Iterator[Doubt]:
+        """The protocol lets a node ignore a request, so this is no failure."""
+        remedy = (
+            "look for a deadlock; a node that cannot serve a request should reply with error 11, "
+            f"and a slow one needs a higher {format_option('reply_timeout')}"
+        )
+        for (name, request), count in self._clients.count_unanswered(self._start).items():
+            if count >= _MIN_IGNORED:
+                yield Doubt(f"{name} answered no {request} request during recovery ({count} sent)", remedy)
 
     def _build_account(self) -> Account:
         remedy = f"see the nodes' logs; if they need more time, raise {format_option('recovery_timeout')}"
@@ -120,9 +157,12 @@ class Recovery:
                 problems.append(f"the final read of {name} did not complete: {error}")
             if self._world.workload.needs_settling:
                 seconds = self._world.settings.settle / SECOND
-                assumptions.append(f"the replicas caught up in the {seconds:g} s before the final reads")
+                assumptions.append(
+                    f"the replicas caught up in the {seconds:g} s without faults or calls before the final "
+                    f"reads (if their retries or gossip take longer, raise {format_option('settle')})"
+                )
         return Account(
             assumptions=tuple(assumptions),
-            untested=tuple(Doubt(reason, remedy) for reason in reasons),
+            untested=(*(Doubt(reason, remedy) for reason in reasons), *self._list_ignored_requests()),
             warnings=tuple(warnings),
         )

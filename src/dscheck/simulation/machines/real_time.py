@@ -20,6 +20,8 @@ from dscheck.simulation.machines.program import Program
 
 _POLL_INTERVAL: Final = 1_000_000
 _READ_BYTES: Final = 2**20
+_REMOVE_AT_EOF: Final = 'read line; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }'
+"""Its input ends when dscheck is killed. The nodes may create files for a moment longer."""
 
 
 class RealTimeHost(Host):
@@ -28,12 +30,21 @@ class RealTimeHost(Host):
     def __init__(self, program: Program) -> None:
         self._program = program
         self._folder = mkdtemp(prefix="dscheck-nodes-")
+        self._remover = subprocess.Popen(
+            ["/bin/sh", "-c", _REMOVE_AT_EOF, self._folder],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
 
     def create_machine(self) -> Machine:
         return _RealTimeMachine(self._program, self._folder)
 
     def close(self) -> None:
         rmtree(self._folder, ignore_errors=True)
+        with self._remover:
+            self._remover.kill()
 
 
 class _RealTimeMachine(Machine):

@@ -45,10 +45,9 @@ class Kafka(NodeWorkload):
         """Poll every log from its start to its end. Polls may be stale, so repeat one that ends early."""
         ends = {key: max(offsets) for key, offsets in self._acknowledged.items()}
         positions = dict.fromkeys(ends, 0)
-        for _ in range(_MAX_EMPTY_POLLS if ends else 0):
-            while _poll(client, list(ends), positions):
-                pass
-            if all(positions[key] > end for key, end in ends.items()):
+        while ends:
+            expects_more = any(positions[key] <= end for key, end in ends.items())
+            if not _poll(client, list(ends), positions, _MAX_EMPTY_POLLS if expects_more else 1):
                 return
 
     def _send(self, client: Client, key: str) -> None:
@@ -81,13 +80,19 @@ class Kafka(NodeWorkload):
                 client.memory[key] = start
 
 
-def _poll(client: Client, keys: list[str], positions: dict[str, int]) -> dict[str, int]:
-    """Poll once, and advance the positions. Return the last offset of each key that had new records."""
+def _poll(client: Client, keys: list[str], positions: dict[str, int], attempts: int = 1) -> dict[str, int]:
+    """Poll, and advance the positions. Return the last offset of each key that had new records.
+
+    All attempts are one call, because an empty poll in the history marks the end of a final read.
+    """
     session, offsets = get_session(client), {key: positions.get(key, 0) for key in keys}
     with client.call("poll") as call:
-        logs = session.request({"type": "poll", "offsets": offsets}, "msgs")["msgs"]
-        session.require(_is_map_of(_are_records, logs), '"msgs" must map keys to arrays of [offset, message]')
-        call.result = polled = {key: logs[key] for key in keys if logs and logs.get(key)}
+        for _ in range(attempts):
+            logs = session.request({"type": "poll", "offsets": offsets}, "msgs")["msgs"]
+            session.require(_is_map_of(_are_records, logs), '"msgs" must map keys to arrays of [offset, msg]')
+            if polled := {key: logs[key] for key in keys if logs and logs.get(key)}:
+                break
+        call.result = polled
     ends = {key: max(offset for offset, _ in records) for key, records in polled.items()}
     advanced = {key: end for key, end in ends.items() if end >= offsets[key]}
     positions.update({key: end + 1 for key, end in advanced.items()})

@@ -57,11 +57,17 @@ class GCounter(NodeWorkload):
     needs_settling = True
     _deltas = range(5)
 
+    def prepare(self, session: Session) -> None:
+        super().prepare(session)
+        self._least = self._greatest = 0
+
     def act(self, client: Client) -> None:
         if client.random.random() < 0.5:
             self.finish(client)
             return
         delta = client.random.choice(self._deltas)
+        self._least += min(delta, 0)
+        self._greatest += max(delta, 0)
         with client.call("inc", delta):
             get_session(client).request({"type": "add", "delta": delta})
 
@@ -71,6 +77,10 @@ class GCounter(NodeWorkload):
         with client.call("read") as call:
             value = session.request({"type": "read"}, "value")["value"]
             session.require(is_integer(value), '"value" must be an integer')
+            session.require(
+                client.is_final or self._least <= value <= self._greatest,  # the checker explains final reads
+                f"the deltas so far allow only {self._least} to {self._greatest}",
+            )
             call.result = value
 
 

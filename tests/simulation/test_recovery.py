@@ -1,0 +1,69 @@
+"""The recovery phase neither hides a bug nor invents one."""
+
+from __future__ import annotations
+
+import pytest
+
+from dscheck.common.verdict import Verdict
+from dscheck.simulation.checking import check_run
+from dscheck.simulation.plan import SECOND, CallStep, FaultStep
+from dscheck.simulation.workloads import find_workload
+from simulation.fake_machines import FakeHost, Json
+from simulation.test_run import CALL, Gossip
+
+BROADCAST = find_workload("broadcast")
+PARTITION = FaultStep(0, "partition", SECOND, ("n0",))
+
+
+class Slow(Gossip):
+    interval = 15 * SECOND
+
+
+@pytest.mark.parametrize("level", ["convergent", "lossless"])
+def test_a_run_that_ends_before_its_final_reads_has_lost_nothing(level: str) -> None:
+    calls = [CALL, *(CallStep(number * SECOND, "n1", number) for number in range(1, 9))]
+    for limit in range(22, 34, 2):
+        run = FakeHost(Slow).run(*calls, workload="broadcast", max_messages=limit)
+        assert check_run(run, BROADCAST, [level]).verdict is Verdict.UNDECIDED
+
+
+def test_some_runs_read_before_a_further_write_repairs_a_loss() -> None:
+    class Lazy(Gossip):
+        interval = 0
+
+        def on_broadcast(self, message: Json) -> None:
+            super().on_broadcast(message)
+            for node in [self.name, *self.peers]:
+                self.send(node, "pull")
+
+        def on_pull(self, message: Json) -> None:
+            self.tick()
+
+    runs = [FakeHost(Lazy).run(PARTITION, CALL, workload="broadcast", seed=seed) for seed in range(6)]
+    assert {check_run(run, BROADCAST).verdict for run in runs} == {Verdict.HOLDS, Verdict.VIOLATED}
+    assert all(run.outcomes["add"]["ok"] > 1 for run in runs)
+
+
+def test_the_account_names_the_option_for_slow_replicas() -> None:
+    short, long = (FakeHost(Slow).run(CALL, workload="broadcast", settle=time * SECOND) for time in (10, 20))
+    assert [check_run(run, BROADCAST).verdict for run in (short, long)] == [Verdict.VIOLATED, Verdict.HOLDS]
+    (assumption,) = short.account.assumptions
+    assert "10 s" in assumption
+    assert "settle" in assumption
+
+
+@pytest.mark.parametrize("workload", ["echo", "broadcast"])
+@pytest.mark.parametrize(("ignored", "doubts"), [(3, 0), (1000, 1)])
+def test_heartbeats_do_not_make_up_for_replies(workload: str, ignored: int, doubts: int) -> None:
+    class Stuck(Gossip):
+        count = 0
+
+        def handle(self, message: Json) -> None:
+            if (self.name, message["body"]["type"]) == ("n0", workload) and self.count < ignored:
+                self.count += 1
+            else:
+                super().handle(message)
+
+    run = FakeHost(Stuck).run(CALL, workload=workload)
+    assert run.failure is None
+    assert [f"n0 answered no {workload}" in doubt.reason for doubt in run.recovery_doubts] == [True] * doubts
