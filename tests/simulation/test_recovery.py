@@ -22,8 +22,8 @@ class Slow(Gossip):
 @pytest.mark.parametrize("level", ["convergent", "lossless"])
 def test_a_run_that_ends_before_its_final_reads_has_lost_nothing(level: str) -> None:
     calls = [CALL, *(CallStep(number * SECOND, "n1", number) for number in range(1, 9))]
-    for limit in range(22, 34, 2):
-        run = FakeHost(Slow).run(*calls, workload="broadcast", max_messages=limit)
+    for seed in range(4):
+        run = FakeHost(Slow).run(*calls, workload="broadcast", seed=seed, max_messages=38)
         assert check_run(run, BROADCAST, [level]).verdict is Verdict.UNDECIDED
 
 

@@ -131,11 +131,12 @@ def _verify(
 
 
 def _discount_unsettled(verification: Verification) -> Verification:
-    results = (
+    results = tuple(
         undecided_if_violated(one, "the final reads are missing") if one.level in _SETTLED_LEVELS else one
         for one in verification.level_results
     )
-    return replace(verification, level_results=tuple(results))
+    violated = tuple(level for level in verification.weakest_violated if level not in _SETTLED_LEVELS)
+    return replace(verification, level_results=results, weakest_violated=violated)
 
 
 def _read_history(content: bytes) -> History:
