@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from copy import deepcopy
+from itertools import chain, pairwise
 from math import inf
 from random import Random
 from typing import Any, NamedTuple
@@ -72,6 +73,45 @@ def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> E
         not (edits or hides_expiry),
         "".join(format_lines(written, versions=versions, **limits)),
     )
+
+
+def generate_ties(seed: int) -> list[Map]:
+    """Return calls that all touch one instant. Each key executes them in a process order of its own."""
+    random = Random(seed)
+    keys = ["x", "y", "z"][: random.choice([2, 2, 3])]
+    sessions = [draw_tied_calls(process, keys, random) for process in range(3)]
+    for key in keys:
+        value = None
+        for operation in chain(*random.sample(sessions, len(sessions))):
+            function, argument, result = operation["f"], operation["argument"], operation["result"]
+            if function == "range" and value:
+                result["entries"].append({"key": key, "value": value})
+            elif argument.get("key") == key and function == "get":
+                result["value"] = value
+            elif argument.get("key") == key:
+                result["previous"] = {"value": value}
+                value = argument.get("value")
+    for *_, last in sessions:
+        if random.random() < 0.2:
+            del last["result"], last["return"]
+    operations = list(chain(*sessions))
+    omit_fields(operations, random)
+    return operations
+
+
+def draw_tied_calls(process: int, keys: list[str], random: Random) -> list[Map]:
+    times = [random.randint(3, 5), *[5] * random.choice([1, 2, 2]), random.randint(5, 7)]
+    calls = []
+    for start, end in pairwise(times):
+        function = random.choice(["put", "put", "put", "get", "get", "delete", "range"])
+        argument, result = {"key": random.choice(keys)}, {}
+        if function == "put":
+            argument["value"] = random.choice(["v1", "v2", "v3"])
+        elif function == "range":
+            argument, result = {"keys": keys, "atomic": False}, {"entries": []}
+        call = {"process": process, "f": function, "argument": argument, "result": result}
+        calls.append(call | {"call": start, "return": end})
+    return calls
 
 
 def omit_fields(operations: list[Map], random: Random) -> None:

@@ -152,3 +152,32 @@ def test_a_long_run_with_timeouts_is_decided(tmp_path, settings, buggy):
     path = tmp_path / "run.jsonl"
     path.write_text("".join(format_lines(operations, versions=settings.versions)))
     assert verify(path).verdict is (Verdict.VIOLATED if buggy else Verdict.HOLDS)
+
+
+@pytest.mark.parametrize(("keys", "is_assumed"), [({"prefix": "a"}, True), ({"key": "a"}, False)])
+def test_the_count_of_a_range_deletion_is_a_stated_assumption(check, keys, is_assumed):
+    result = check(("put", "a", 1, None), ("delete", None, keys, 1), initial="unknown")
+    assert any("unlisted keys" in text for text in result.account.assumptions) == is_assumed
+
+
+@pytest.mark.parametrize("versions", ["tags", "consecutive"])
+@pytest.mark.parametrize(("grants", "verdict"), [(1, Verdict.VIOLATED), (2, Verdict.HOLDS)])
+def test_an_unanswered_grant_creates_only_one_lease(check_lines, versions, grants, verdict):
+    lines = [{"process": process, "f": "grant", "call": 0} for process in range(grants)]
+    lines += [
+        {"process": lease, "f": "renew", "argument": {"lease": lease}, "call": 1, "return": 2}
+        for lease in (7, 8)
+    ]
+    result = check_lines(lines, model=f"versioned-kv:versions={versions}", allow_vacuous=True)
+    assert result.verdict is verdict
+
+
+@pytest.mark.parametrize(("start", "is_assumed"), [(3, True), (6, False)])
+def test_an_uncertain_ttl_of_a_renewal_is_a_stated_assumption(check_lines, start, is_assumed):
+    calls = [("grant", {"ttl": 100}, 0), ("revoke", {}, 2), ("grant", {"ttl": 2}, 4), ("renew", {}, start)]
+    lines = [
+        {"process": time, "f": function, "argument": {"lease": 7} | ttl, "call": time, "return": time + 1}
+        for function, ttl, time in calls
+    ]
+    assumptions = check_lines([HEADER, *lines]).account.assumptions
+    assert any("renewal" in text for text in assumptions) == is_assumed

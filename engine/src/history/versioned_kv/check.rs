@@ -3,14 +3,18 @@
 //! A focused search finds most linearizations quickly, and a relaxed search of one key proves most violations.
 //! The complete search decides the rest. Effort is counted in steps, so the result is deterministic.
 
+use std::mem::take;
+
 use super::cells::Cells;
 use super::compile::Compiled;
 use super::conflict::Conflict;
 use super::observations::Observations;
 use super::operation::{Key, Operation, Schema, Versions};
 use super::partition::{find_components, project};
+use super::reorder::{Linearization, Reorderer};
 use super::search::{Strategy, Verdict, search};
 use super::store::Problem;
+use super::ties::{Cycle, interleave};
 use crate::util::budget::{Budget, StopReason};
 
 /// The factor by which each round raises the limits below.
@@ -25,7 +29,8 @@ const WIDTH: u64 = 256;
 const PROJECTED_OPERATIONS: u64 = 1_000_000;
 
 pub enum Decision {
-    Holds,
+    /// With the indexes of the operations that took effect, in their order.
+    Holds(Vec<usize>),
     /// The most relevant conflict is first.
     Violated(Vec<Conflict>),
     /// Each key is linearizable. No order was found for all together, but initial entries may share a lease.
@@ -37,26 +42,43 @@ pub fn check(compiled: &Compiled, budget: &Budget) -> Result<Decision, StopReaso
     if let Some(conflict) = conflict {
         return Ok(Decision::Violated(vec![conflict]));
     }
-    let groups = if versions.are_revisions() {
-        vec![operations.iter().collect()]
-    } else {
-        find_components(schema, operations)
-    };
-    let mut components: Vec<_> =
-        groups.into_iter().map(|operations| Component { operations, open_keys: None }).collect();
-    components.sort_by_key(|component| component.operations.len()); // a small one has a simpler witness
+    let operations: Vec<_> = operations.iter().collect();
     let mut checker = Checker { schema, cells: Cells::new(schema), effort: 1, budget };
-    while !components.is_empty() {
-        for mut component in std::mem::take(&mut components) {
-            match checker.decide(&mut component, versions)? {
-                Some(Decision::Holds) => {}
-                Some(decision) => return Ok(decision),
-                None => components.push(component),
+    let mut reorderer = Reorderer::new(schema, versions, &operations, budget);
+    let mut groups = if versions.are_revisions() {
+        vec![(0..operations.len()).collect()]
+    } else {
+        find_components(schema, &operations)
+    };
+    let mut linearized = Vec::new();
+    loop {
+        budget.poll()?;
+        if let Some(decision) =
+            checker.linearize_each(&operations, take(&mut groups), versions, &mut linearized)?
+        {
+            return Ok(decision);
+        }
+        let orders: Vec<_> = linearized.iter().map(|component| &component.order[..]).collect();
+        let cycles = match interleave(&operations, &orders) {
+            Ok(order) => return Ok(Decision::Holds(order)),
+            Err(cycles) => cycles,
+        };
+        for cycle in cycles {
+            if !reorderer.break_cycle(&cycle, &mut linearized, &mut checker.cells)? {
+                groups.push(join(&cycle, &mut linearized));
+                break;
             }
         }
-        checker.effort *= GROWTH;
     }
-    Ok(Decision::Holds)
+}
+
+/// Removes the components of a cycle, and returns their operations as one group.
+fn join(cycle: &Cycle, components: &mut Vec<Linearization>) -> Vec<usize> {
+    let mut group: Vec<_> =
+        cycle.iter().flat_map(|&(component, _)| take(&mut components[component].members)).collect();
+    components.retain(|component| !component.members.is_empty());
+    group.sort_unstable();
+    group
 }
 
 struct Component<'a> {
@@ -73,6 +95,34 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
+    /// Adds an order of each group to `linearized`, or returns the decision for a group that has none.
+    fn linearize_each(
+        &mut self,
+        operations: &[&Operation],
+        mut groups: Vec<Vec<usize>>,
+        versions: Versions,
+        linearized: &mut Vec<Linearization>,
+    ) -> Result<Option<Decision>, StopReason> {
+        groups.sort_by_key(Vec::len); // a small one has a simpler witness
+        let mut undecided = Vec::new();
+        for group in groups {
+            let operations = group.iter().map(|&index| operations[index]).collect();
+            undecided.push((group, Component { operations, open_keys: None }));
+        }
+        self.effort = 1;
+        while !undecided.is_empty() {
+            for (group, mut component) in take(&mut undecided) {
+                match self.decide(&mut component, versions)? {
+                    Some(Decision::Holds(order)) => linearized.push(Linearization::new(group, &order)),
+                    Some(decision) => return Ok(Some(decision)),
+                    None => undecided.push((group, component)),
+                }
+            }
+            self.effort *= GROWTH;
+        }
+        Ok(None)
+    }
+
     /// Runs one round on a component. Returns `None` if that needs more effort.
     fn decide(
         &mut self,
@@ -91,8 +141,8 @@ impl Checker<'_> {
             more.truncate(1);
             (verdict, conflicts) = (repaired, [more, conflicts].concat());
         }
-        if verdict == Verdict::Holds {
-            return Ok(Some(Decision::Holds));
+        if let Verdict::Holds(order) = verdict {
+            return Ok(Some(Decision::Holds(order)));
         }
         // A projection also has the better witness, as it is about one key.
         let open_keys = component.open_keys.get_or_insert_with(|| list_shared_cells(operations));
@@ -100,20 +150,20 @@ impl Checker<'_> {
             return Ok(Some(Decision::Violated(conflicts)));
         }
         for strategy in [Strategy::Relaxed, Strategy::Complete] {
-            if matches!(verdict, Verdict::GaveUp | Verdict::Inconclusive) {
+            if verdict == Verdict::GaveUp {
                 (verdict, conflicts) = self.search(&problem, strategy)?;
             }
         }
         // The store lets each initial entry expire in a revision of its own, but those of a lease share one.
         let may_share_lease = versions.are_revisions() && !schema.starts_empty && !schema.leased.is_empty();
         Ok(match verdict {
-            Verdict::Holds => Some(Decision::Holds),
+            Verdict::Holds(order) => Some(Decision::Holds(order)),
             _ if may_share_lease && count_keys(schema, operations) > 1 => {
                 let is_last_round = verdict == Verdict::Violated || self.effort > GROWTH;
                 (is_last_round && open_keys.is_empty()).then_some(Decision::DependsOnInitialLeases)
             }
             Verdict::Violated => Some(Decision::Violated(conflicts)),
-            Verdict::GaveUp | Verdict::Inconclusive => None,
+            Verdict::GaveUp => None,
         })
     }
 
@@ -152,7 +202,7 @@ impl Checker<'_> {
         let is_proof = matches!(strategy, Strategy::Relaxed | Strategy::Complete);
         let size = if is_proof { problem.operations.len() as u64 } else { 0 };
         let patience = self.effort.saturating_mul(PATIENCE + STEPS_PER_OPERATION * size);
-        search(problem, &mut self.cells, strategy, patience, self.budget)
+        search(problem, &[], &mut self.cells, strategy, patience, self.budget)
     }
 }
 

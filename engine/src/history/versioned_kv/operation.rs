@@ -261,6 +261,11 @@ impl Operation {
         self.steps.iter().all(Step::is_read_only)
     }
 
+    /// Whether both are possible effects of one unanswered call, such as the leases of a grant without an id.
+    pub fn excludes(&self, other: &Operation) -> bool {
+        self.returned.is_none() && matches!(self.origin, Origin::Call(_)) && self.origin == other.origin
+    }
+
     /// Whether it changes a key in every state in which it is possible.
     pub fn always_writes(&self) -> bool {
         self.steps.iter().any(|step| matches!(step, Step::Put { .. }))

@@ -2,9 +2,11 @@
 
 use super::operation::{Entry, Key, Operation, Response, Schema, Step, contains, only};
 
-/// Groups the operations so that no two groups share a cell. Linearizability is local, so it holds if it does
-/// for each group. That does not apply with revisions, which all operations share.
-pub fn find_components<'a>(schema: &Schema, operations: &'a [Operation]) -> Vec<Vec<&'a Operation>> {
+/// Groups the indexes of the operations so that no two groups share a cell.
+///
+/// Apart from `ties`, linearizability holds if it does for each group. That does not apply with revisions, which
+/// all operations share.
+pub fn find_components(schema: &Schema, operations: &[&Operation]) -> Vec<Vec<usize>> {
     fn find(parents: &mut [Key], mut cell: Key) -> Key {
         while parents[cell as usize] != cell {
             parents[cell as usize] = parents[parents[cell as usize] as usize];
@@ -30,6 +32,9 @@ pub fn find_components<'a>(schema: &Schema, operations: &'a [Operation]) -> Vec<
         });
         first_cells.push(first.unwrap_or(schema.compaction()));
     }
+    for index in (1..operations.len()).filter(|&index| operations[index].excludes(operations[index - 1])) {
+        unite(&mut parents, first_cells[index], first_cells[index - 1]);
+    }
     let mut end = 0;
     for (cell, span_end) in (0..).zip(span_ends) {
         if cell < end {
@@ -38,8 +43,8 @@ pub fn find_components<'a>(schema: &Schema, operations: &'a [Operation]) -> Vec<
         end = end.max(span_end);
     }
     let mut components = vec![Vec::new(); parents.len()];
-    for (operation, cell) in operations.iter().zip(first_cells) {
-        components[find(&mut parents, cell) as usize].push(operation);
+    for (index, cell) in first_cells.into_iter().enumerate() {
+        components[find(&mut parents, cell) as usize].push(index);
     }
     components.retain(|component| !component.is_empty());
     components

@@ -88,6 +88,16 @@ impl StoreHistory {
     }
 
     #[getter]
+    fn deletes_ranges(&self) -> bool {
+        self.0.deletes_ranges
+    }
+
+    #[getter]
+    fn has_uncertain_ttl(&self) -> bool {
+        self.0.has_uncertain_ttl
+    }
+
+    #[getter]
     fn key_count(&self) -> u32 {
         self.0.schema.key_count
     }
@@ -113,7 +123,7 @@ impl StoreHistory {
     ) -> PyResult<(&'static str, Vec<StoreConflict>)> {
         let signals = Signals::default();
         match run_with_budget(py, &signals, (seconds, memory), |budget| check(&self.0, budget)) {
-            Ok(Decision::Holds) => Ok(("holds", Vec::new())),
+            Ok(Decision::Holds(_)) => Ok(("holds", Vec::new())),
             Ok(Decision::Violated(conflicts)) => Ok((
                 "violated",
                 conflicts.iter().map(|one| StoreConflict::new(one, &self.0.schema)).collect(),

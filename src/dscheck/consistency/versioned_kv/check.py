@@ -35,6 +35,7 @@ _UNTESTED: Final = Doubt(
 _BEFORE_THE_LOG: Final = (
     "reads and events of revisions before the log, and counts of unlisted keys, are right"
 )
+_UNCERTAIN_TTL: Final = "a renewal whose grant is uncertain lasted for the right ttl"
 
 
 def check(
@@ -143,8 +144,11 @@ def _build_account(
         guesses.append(Guess("versions", str(compiled.versions), "--model"))
     if compiled.longest_ttl:
         assumptions.append(_describe_expiry(store))
+    if compiled.has_uncertain_ttl:
+        assumptions.append(_UNCERTAIN_TTL)
     has_revisions = compiled.versions in ("revisions", "consecutive")
-    if is_initial_unknown and (has_revisions or history.calls("range", "txn").any()):
+    may_count_keys = compiled.deletes_ranges or history.calls("range", "txn").any()
+    if is_initial_unknown and (has_revisions or may_count_keys):
         assumptions.append(_BEFORE_THE_LOG)
     return Account(guesses=tuple(guesses), assumptions=tuple(assumptions))
 

@@ -12,12 +12,21 @@ use crate::util::hashing::{FastMap, FastSet};
 /// A call that set the lifetime of a key or a lease.
 pub struct Timer {
     row: u32,
+    process: i64,
     key: Key,
     invoked: Moment,
     returned: Option<Moment>,
     is_grant: bool,
     /// Nanoseconds. Without it, a grant is forever, and a renewal is for the granted time.
     pub ttl: Option<i64>,
+}
+
+impl Timer {
+    fn precedes(&self, other: &Timer) -> bool {
+        let is_in_process_order = self.process == other.process && self.invoked < other.invoked;
+        self.returned
+            .is_some_and(|end| end < other.invoked || (is_in_process_order && end.time == other.invoked.time))
+    }
 }
 
 impl<'a> Compiler<'a> {
@@ -42,9 +51,10 @@ impl<'a> Compiler<'a> {
         if ttl.is_none() && !self.schema.is_lease(key) {
             return Lifetime::Forever;
         }
-        let Row { number, invoked, returned, .. } = *row;
+        let Row { number, process, invoked, returned, .. } = *row;
         self.timers.push(Timer {
             row: number,
+            process,
             key,
             invoked,
             returned,
@@ -98,7 +108,7 @@ impl<'a> Compiler<'a> {
         self.has_ttl || !self.leases.is_empty()
     }
 
-    /// Lets each unanswered grant without an id create the leases that no completed grant has.
+    /// Lets each unanswered grant without an id create one of the leases that no completed grant has.
     pub(super) fn add_unnamed_grants(&mut self) {
         let granted: FastSet<Key> = self
             .timers
@@ -134,6 +144,7 @@ impl<'a> Compiler<'a> {
             if shortest == i64::MAX {
                 continue;
             }
+            self.has_uncertain_ttl |= shortest < longest;
             let earliest = timer.invoked.time.saturating_add(shortest - self.options.early);
             let latest = |end: Moment| end.time.saturating_add(longest).saturating_add(self.options.late);
             self.operations.push(Operation {
@@ -151,15 +162,14 @@ impl<'a> Compiler<'a> {
 
     /// Returns the least and the greatest time for which a renewed lease may have been granted.
     fn bound_renewal(&self, renewal: &Timer, grants: &[&Timer]) -> (i64, i64) {
-        let precedes = |grant: &Timer, moment: Moment| grant.returned.is_some_and(|end| end < moment);
-        let last = grants.iter().rfind(|grant| precedes(grant, renewal.invoked));
+        let last = grants.iter().rfind(|grant| grant.precedes(renewal));
         if last.is_none() && !self.schema.starts_empty {
             return (0, i64::MAX);
         }
         let ttls = grants
             .iter()
-            .filter(|grant| renewal.returned.is_none_or(|end| grant.invoked < end))
-            .filter(|grant| last.is_none_or(|last| !precedes(grant, last.invoked)))
+            .filter(|grant| !renewal.precedes(grant))
+            .filter(|grant| last.is_none_or(|last| !grant.precedes(last)))
             .map(|grant| grant.ttl.unwrap_or(i64::MAX));
         ttls.fold((i64::MAX, 0), |(least, greatest), ttl| (least.min(ttl), greatest.max(ttl)))
     }

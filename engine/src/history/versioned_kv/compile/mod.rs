@@ -60,6 +60,10 @@ pub struct Compiled {
     /// The first result that is impossible in any state.
     pub conflict: Option<Conflict>,
     pub has_versions: bool,
+    /// Whether a call deletes by a prefix or by bounds.
+    pub deletes_ranges: bool,
+    /// Whether a renewal may belong to grants with different times.
+    pub has_uncertain_ttl: bool,
     /// Nanoseconds.
     pub longest_ttl: Option<i64>,
 }
@@ -91,7 +95,15 @@ pub fn compile<'a>(
     let longest_ttl = compiler.timers.iter().filter_map(|timer| timer.ttl).max();
     // Keys that the history never names may have been deleted, with a revision that it cannot explain.
     let may_skip = !compiler.schema.starts_empty && (compiler.deletes_ranges || compiler.has_expiry());
-    let Compiler { mut schema, mut versions, mut operations, conflict, .. } = compiler;
+    let Compiler {
+        mut schema,
+        mut versions,
+        mut operations,
+        conflict,
+        deletes_ranges,
+        has_uncertain_ttl,
+        ..
+    } = compiler;
     if may_skip && versions == Versions::Consecutive {
         versions = Versions::Revisions;
     }
@@ -102,7 +114,16 @@ pub fn compile<'a>(
     operations.sort_by_key(|operation| operation.invoked);
     anonymize_unread_values(&mut operations);
     let has_versions = survey.has_versions || survey.has_revisions;
-    Ok(Compiled { schema, versions, operations, conflict, has_versions, longest_ttl })
+    Ok(Compiled {
+        schema,
+        versions,
+        operations,
+        conflict,
+        has_versions,
+        deletes_ranges,
+        has_uncertain_ttl,
+        longest_ttl,
+    })
 }
 
 /// A call, or a step of a transaction, while it is compiled.
@@ -156,6 +177,7 @@ struct Compiler<'a> {
     /// The unanswered grants whose id the store was to choose, with their `ttl`.
     unnamed_grants: Vec<(&'a Row<'a>, Option<i64>)>,
     has_ttl: bool,
+    has_uncertain_ttl: bool,
     deletes_ranges: bool,
     operations: Vec<Operation>,
     conflict: Option<Conflict>,
@@ -183,6 +205,7 @@ impl<'a> Compiler<'a> {
             timers: Vec::new(),
             unnamed_grants: Vec::new(),
             has_ttl: false,
+            has_uncertain_ttl: false,
             deletes_ranges: false,
             operations: Vec::new(),
             conflict: None,

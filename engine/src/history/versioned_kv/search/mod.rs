@@ -10,6 +10,7 @@ mod repair;
 mod visited;
 
 use std::mem::take;
+use std::ops::Range;
 
 use self::agenda::Agenda;
 use self::visited::{Used, Visited};
@@ -17,6 +18,7 @@ use super::cells::{Cells, fingerprint};
 use super::conflict::Conflict;
 use super::operation::{Entry, Key, Lifetime, Moment, Operation, Origin, Span, Step, Versions, only};
 use super::store::{Choices, Mark, Problem, Store};
+use super::ties::Edge;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastMap;
 
@@ -32,30 +34,31 @@ pub enum Strategy {
     Complete,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(PartialEq, Eq)]
 pub enum Verdict {
-    Holds,
+    /// With the indexes of the operations that took effect, in their order.
+    Holds(Vec<usize>),
     Violated,
-    /// The strategy cannot decide it.
-    Inconclusive,
-    /// The search made no progress within its patience.
+    /// The strategy cannot decide it, or the search made no progress within its patience.
     GaveUp,
 }
 
 /// Returns the verdict, and the conflicts at the end of the longest valid order, the most relevant first.
 ///
-/// `patience` limits the steps that do not lead to a longer order.
+/// `patience` limits the steps that do not lead to a longer order. With `edges`, which the order must have,
+/// only `Holds` can be trusted.
 pub fn search(
     problem: &Problem,
+    edges: &[Edge],
     cells: &mut Cells,
     strategy: Strategy,
     patience: u64,
     budget: &Budget,
 ) -> Result<(Verdict, Vec<Conflict>), StopReason> {
-    let mut search = Search::new(problem, cells, strategy, patience, budget);
+    let mut search = Search::new(problem, edges, cells, strategy, patience, budget);
     let verdict = match search.run() {
-        Ok(true) if strategy == Strategy::Relaxed && search.reuses_pending() => Verdict::Inconclusive,
-        Ok(true) => Verdict::Holds,
+        Ok(true) if strategy == Strategy::Relaxed && search.reuses_pending() => Verdict::GaveUp,
+        Ok(true) => Verdict::Holds(search.order.iter().map(|frame| frame.operation).collect()),
         Ok(false) if search.has_skipped => Verdict::GaveUp,
         Ok(false) => Verdict::Violated,
         Err(None) => Verdict::GaveUp,
@@ -110,6 +113,7 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     fn new(
         problem: &'a Problem<'a>,
+        edges: &[Edge],
         cells: &'a mut Cells,
         strategy: Strategy,
         patience: u64,
@@ -130,7 +134,7 @@ impl<'a> Search<'a> {
             problem,
             strategy,
             store: Store::new(problem, cells),
-            agenda: Agenda::new(problem.operations),
+            agenda: Agenda::new(problem.operations, edges),
             pending,
             pending_grants,
             tried_in: vec![0; classes.len()],
@@ -187,6 +191,7 @@ impl<'a> Search<'a> {
             self.tick(1 + work)?;
             let has_advanced = match resume_at.take() {
                 Some(position) => self.try_candidates(&mut open, deadline, position)?,
+                None if open.is_empty() => false, // the edges contradict the ties
                 None if self.take_reads(&open) => true,
                 None if self.visited.dominates(self.fingerprint(), self.used) => false,
                 None => self.try_candidates(&mut open, deadline, 0)?,
@@ -350,14 +355,24 @@ impl<'a> Search<'a> {
     fn is_available(&self, index: usize) -> bool {
         let is_used = match self.strategy {
             Strategy::Relaxed => self.trailing_pending().any(|used| used == index),
-            _ => self.store.is_done[index],
+            _ => self.store.is_done[self.list_alternatives(index)].contains(&true),
         };
         !is_used && self.agenda.is_ready(index, &self.store.is_done)
     }
 
+    /// Returns the operations of which at most one may take effect, including this one.
+    fn list_alternatives(&self, index: usize) -> Range<usize> {
+        let (before, after) = (&self.problem.operations[..index], &self.problem.operations[index + 1..]);
+        let excludes = |other: &&&Operation| self.operation(index).excludes(other);
+        index - before.iter().rev().take_while(excludes).count()
+            ..index + 1 + after.iter().take_while(excludes).count()
+    }
+
     fn reuses_pending(&self) -> bool {
         let mut is_seen = vec![false; self.problem.operations.len()];
-        self.order.iter().any(|frame| std::mem::replace(&mut is_seen[frame.operation], true))
+        self.order
+            .iter()
+            .any(|frame| std::mem::replace(&mut is_seen[self.list_alternatives(frame.operation).start], true))
     }
 
     /// Whether an operation would leave no trace of the pending one before it, which could then be left out.

@@ -1,0 +1,148 @@
+//! The order of operations whose intervals overlap, but of which one must come first.
+//!
+//! Equal times overlap, except within one process. With such *ties*, linearizability is not local: the orders
+//! of separate components may form a cycle with those of the processes.
+
+use std::ops::Range;
+
+use super::operation::{Moment, Operation, Origin};
+use crate::util::hashing::FastMap;
+
+/// Two operations in their order. In a cycle they may be the same one, which cannot be reversed.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Edge {
+    pub earlier: usize,
+    pub later: usize,
+}
+
+/// Two or more components, each with an edge of its order. No linearization has all these edges.
+pub type Cycle = Vec<(usize, Edge)>;
+
+/// A call follows those of its process that returned at its start, and an expiry the call that set it.
+pub struct Predecessors {
+    /// The number of each operation's list. The parts of a call, which may be thousands, share one.
+    list_of: Vec<usize>,
+    /// Ranges of `indexes`. The first is empty.
+    lists: Vec<Range<usize>>,
+    indexes: Vec<usize>,
+}
+
+impl Predecessors {
+    pub fn new(operations: &[&Operation]) -> Self {
+        let expiring = operations.iter().filter_map(|operation| match operation.origin {
+            Origin::Expiry(row) => Some((row, None)),
+            _ => None,
+        });
+        let mut timers: FastMap<u32, Option<usize>> = expiring.collect();
+        // For each process, the completed calls that a later one may touch, with their returns.
+        let mut recent_calls: FastMap<i64, Vec<(usize, Moment)>> = FastMap::default();
+        let (mut list_of, mut lists, mut indexes) = (Vec::new(), vec![Range::default()], Vec::new());
+        for parts in operations.chunk_by(|first, second| first.origin == second.origin) {
+            let Operation { origin, process, invoked, returned, .. } = *parts[0];
+            let (own, start) = (list_of.len()..list_of.len() + parts.len(), indexes.len());
+            match origin {
+                Origin::Initial => {}
+                Origin::Expiry(row) => indexes.extend(timers[&row]),
+                Origin::Call(row) => {
+                    let recent = recent_calls.entry(process).or_default();
+                    recent.retain(|&(_, end)| end > invoked);
+                    let tied = recent.iter().filter(|(_, end)| end.time == invoked.time);
+                    indexes.extend(tied.map(|&(index, _)| index));
+                    if let Some(returned) = returned {
+                        if returned.time == invoked.time {
+                            // Later calls follow this one, and so its predecessors.
+                            recent.retain(|(_, end)| end.time > invoked.time);
+                        }
+                        recent.extend(own.clone().map(|index| (index, returned)));
+                        timers.entry(row).and_modify(|source| *source = Some(own.start));
+                    }
+                }
+            }
+            if start == indexes.len() {
+                list_of.resize(own.end, 0);
+            } else {
+                list_of.resize(own.end, lists.len());
+                lists.push(start..indexes.len());
+            }
+        }
+        Predecessors { list_of, lists, indexes }
+    }
+
+    pub fn add(&mut self, edge: Edge) {
+        let start = self.indexes.len();
+        self.indexes.extend_from_within(self.lists[self.list_of[edge.later]].clone());
+        self.indexes.push(edge.earlier);
+        self.list_of[edge.later] = self.lists.len();
+        self.lists.push(start..self.indexes.len());
+    }
+
+    /// Returns a function that finds an operation's *blocker*: a predecessor that is not done.
+    pub fn blockers(&self, is_done: &[bool]) -> impl FnMut(usize) -> Option<usize> {
+        let (mut list, mut blocker) = (0, None);
+        move |index| {
+            if list != self.list_of[index] {
+                list = self.list_of[index];
+                blocker = self.indexes[self.lists[list].clone()].iter().copied().find(|&one| !is_done[one]);
+            }
+            blocker
+        }
+    }
+
+    /// Returns a blocker, and forgets predecessors that are done, which must stay so.
+    fn skip_to_blocker(&mut self, index: usize, is_done: &[bool]) -> Option<usize> {
+        let list = &mut self.lists[self.list_of[index]];
+        list.start += self.indexes[list.clone()].iter().take_while(|&&one| is_done[one]).count();
+        self.indexes[list.clone()].first().copied()
+    }
+}
+
+/// Interleaves the linearizations of all components, or returns the cycles that prevent that.
+pub fn interleave(operations: &[&Operation], orders: &[&[usize]]) -> Result<Vec<usize>, Vec<Cycle>> {
+    if let [order] = orders {
+        return Ok(order.to_vec());
+    }
+    let mut predecessors = Predecessors::new(operations);
+    let mut component_of = vec![0; operations.len()];
+    for (component, order) in orders.iter().enumerate() {
+        order.iter().for_each(|&index| component_of[index] = component);
+    }
+    let mut returns: Vec<(Moment, usize)> =
+        (0..operations.len()).filter_map(|index| Some((operations[index].returned?, index))).collect();
+    returns.sort_unstable();
+    let (mut is_done, mut done_counts) = (vec![false; operations.len()], vec![0; orders.len()]);
+    // The component of each goal waits for the next goal.
+    let mut goals = Vec::new();
+    let (mut merged, mut cycles) = (Vec::new(), Vec::new());
+    for (deadline, due) in returns {
+        goals.push(due);
+        while let Some(&goal) = goals.last() {
+            if is_done[goal] {
+                goals.pop();
+                continue;
+            }
+            let find_edge = |&later: &usize| {
+                let component = component_of[later];
+                (component, Edge { earlier: orders[component][done_counts[component]], later })
+            };
+            let (component, Edge { earlier: next, .. }) = find_edge(&goal);
+            let has_begun = operations[next].invoked < deadline;
+            let blocker = if has_begun { predecessors.skip_to_blocker(next, &is_done) } else { Some(due) };
+            if let Some(blocker) = blocker {
+                match goals.iter().position(|&other| component_of[other] == component_of[blocker]) {
+                    // Ignore the blocker, to find the other cycles too.
+                    Some(start) => {
+                        cycles.push(goals[start + 1..].iter().chain([&blocker]).map(find_edge).collect())
+                    }
+                    None => {
+                        goals.push(blocker);
+                        continue;
+                    }
+                }
+            }
+            merged.push(next);
+            is_done[next] = true;
+            done_counts[component] += 1;
+        }
+    }
+    if cycles.is_empty() { Ok(merged) } else { Err(cycles) }
+}
