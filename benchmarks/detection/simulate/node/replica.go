@@ -67,13 +67,10 @@ func (r *replica) write(request message, key string, value int) {
 }
 
 func (r *replica) isNewer(received cell) bool {
-	switch bug {
-	case "no_version_check":
-		return true
-	case "merge_by_maximum":
+	if bug == "merge_by_maximum" {
 		return received.Value > r.cells[received.Key].Value
 	}
-	return received.Version > r.cells[received.Key].Version
+	return received.Version > r.cells[received.Key].Version || bug == "no_version_check"
 }
 
 func (r *replica) handlePeer(received message) {

@@ -1,0 +1,71 @@
+"""Samples of the benchmarks: runs repeat in each language, bugs are found, and no correct twin is blamed."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from dscheck.simulation.plan import FAULT_KINDS, SECOND, Settings
+from dscheck.simulation.workloads import WORKLOADS
+from source_tree import ROOT
+
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(ROOT)
+    from benchmarks.detection.command_line import CommandLine
+    from benchmarks.detection.outcomes import Outcome
+    from benchmarks.detection.simulate import section
+    from benchmarks.detection.simulate.bugs import BUGS
+    from benchmarks.simulation import languages
+
+
+def require_tool(tool: str) -> None:
+    if not shutil.which(tool) and not os.environ.get("DSCHECK_REQUIRE_SYSTEMS"):
+        pytest.skip(f"{tool} is not installed (set DSCHECK_REQUIRE_SYSTEMS=1 to fail instead)")
+
+
+@pytest.fixture(scope="module")
+def node(needs_supervisor: None, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    require_tool("go")
+    return section.build_node(tmp_path_factory.mktemp("twins"))
+
+
+@pytest.fixture(scope="module")
+def dscheck() -> Iterator[CommandLine]:
+    with CommandLine() as command_line:
+        yield command_line
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("needs_supervisor")
+@pytest.mark.parametrize("language", languages.TOOLS)
+def test_runs_under_faults_repeat_and_pass(language: str, tmp_path: Path) -> None:
+    require_tool(languages.TOOLS[language])
+    settings = Settings(nodes=2, duration=3 * SECOND, settle=3 * SECOND, faults=FAULT_KINDS)
+    result = languages.run_twice(languages.build_node(language, tmp_path), range(2), settings)
+    assert (result.differing, result.not_passed) == ([], [])
+    assert result.simulated_seconds > 12
+
+
+def test_the_listed_bugs_are_those_of_the_programs() -> None:
+    source = "".join(path.read_text() for path in ROOT.glob("benchmarks/detection/simulate/node/*.go"))
+    assert set(re.findall(r'bug [!=]= "(\w+)"', source)) == set(BUGS)
+
+
+def test_the_bugs_cover_all_workloads_and_faults() -> None:
+    assert {setup.workload for setup in BUGS.values()} == set(WORKLOADS)
+    assert {fault for setup in BUGS.values() for fault in setup.faults} == set(FAULT_KINDS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", ["no_fsync", "lost_update"])
+def test_only_the_twin_with_the_bug_fails(bug: str, node: Path, dscheck: CommandLine) -> None:
+    """These bugs show in so many runs that the test does not depend on the seeds, or on Go's version."""
+    buggy, correct = section.simulate_pair(dscheck, node, bug, 0, quick=True)
+    assert buggy.trial.outcome is Outcome.FOUND, buggy.trial.reply.output
+    assert correct.trial.outcome is Outcome.HOLDS, correct.trial.reply.output
+    assert (correct.runs, correct.undecided) == (section.QUICK_CORRECT_RUNS, 0)
