@@ -83,6 +83,13 @@ def test_wrong_reply_is_an_anomaly(workload: str, request_type: str, fields: Bod
     assert Exchange(workload, override(workload, request_type, **fields)).check().signature == {anomaly}
 
 
+def test_zero_for_a_missing_register_is_explained() -> None:
+    server = Server("txn-rw-register")
+    server.values = dict.fromkeys(range(10), 0)
+    with pytest.raises(MalformedReplyError, match="missing key must read as null"):
+        Exchange("txn-rw-register", server)
+
+
 def test_ids_are_compared_as_json() -> None:
     def check(*ids: Any) -> Verdict:
         replies = ({"type": "generate_ok", "id": one} for one in ids)
@@ -140,7 +147,12 @@ def test_level_names() -> None:
 
 @pytest.mark.parametrize(
     ("workload", "level"),
-    [("broadcast", "serializable"), ("echo", "convergent"), ("txn-list-append", "linearizable")],
+    [
+        ("broadcast", "serializable"),
+        ("echo", "convergent"),
+        ("kafka", "sequential"),
+        ("txn-list-append", "linearizable"),
+    ],
 )
 def test_unfit_level_is_refused_without_a_run(workload: str, level: str) -> None:
     with pytest.raises(DscheckError, match=f"the workload {workload} has"):

@@ -66,6 +66,13 @@ class RunCheck:
 def resolve_levels(workload_factory: WorkloadFactory, consistency: Sequence[str] = ()) -> tuple[str, ...]:
     """Return the canonical levels to check. Raises DscheckError if one is unknown or does not apply."""
     levels = _choose_levels(workload_factory, consistency)
+    if workload_factory.source == "kafka" and not {"linearizable", "sequentially-consistent"}.isdisjoint(
+        levels
+    ):
+        raise DscheckError(
+            "the workload kafka has polls of several keys, which cannot be checked as linearizable or "
+            "sequential: request a delivery guarantee, such as exactly-once"
+        )
     if workload_factory.source in WORKLOADS and levels != _choose_levels(workload_factory, ()):
         _verify(_record_sample(workload_factory), workload_factory, levels, seconds=5)
     return levels

@@ -26,9 +26,10 @@ class RwRegister(NodeWorkload):
         operations = []
         for is_read in self.steps(client):
             key = self.key(client, uses=12)
-            operations.append(
-                _MicroOperation("r", key) if is_read else _MicroOperation(self._write, key, client.next())
-            )
+            if is_read:
+                operations.append(_MicroOperation("r", key))
+            else:  # from 1, as in Maelstrom
+                operations.append(_MicroOperation(self._write, key, client.next() + 1))
         self._execute(client, operations)
 
     def finish(self, client: Client) -> None:
@@ -54,6 +55,7 @@ class RwRegister(NodeWorkload):
 
     def _parse_read(self, session: NodeSession, value: Any) -> Any:
         session.require(value is None or is_integer(value), "a read must return an integer or null")
+        session.require(value != 0, "0 is never written: a missing key must read as null")
         return value
 
 
