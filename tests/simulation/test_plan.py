@@ -23,6 +23,15 @@ def test_plans_cover_all_faults_and_survive_json() -> None:
     assert all(step.time + step.duration <= settings.duration for step in faults)
 
 
+@pytest.mark.parametrize("seed", [1, 3, 5])
+def test_odd_seeds_have_rounds_of_simultaneous_faults(seed: int) -> None:
+    steps = draw_plan(Settings(faults=("partition", "clock")), seed).steps
+    spans = [(step.time, step.time + step.duration) for step in steps if isinstance(step, FaultStep)]
+    begins, ends = zip(*sorted(set(spans)), strict=True)
+    assert 2 < len(begins) < len(spans)
+    assert begins[1:] == ends[:-1]
+
+
 def test_a_chosen_variant_is_the_only_fault_and_changes_no_call() -> None:
     steps = draw_plan(Settings(faults=("kill:all",)), 1).steps
     assert {step.fault for step in steps if isinstance(step, FaultStep)} == {"kill:all"}

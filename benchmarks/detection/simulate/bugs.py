@@ -36,7 +36,7 @@ BUGS: Final = {
     "no_version_check": Setup("counter", "g-counter", ("delay", "duplicate")),
     "merge_by_maximum": Setup("counter", "pn-counter"),
     "stale_seq_kv_read": Setup("seq-kv", "g-counter"),
-    "retry_not_idempotent": Setup("lin-kv", "pn-counter", ("drop", "pause")),
+    "retry_not_idempotent": Setup("lin-kv", "pn-counter", ("pause",)),
     "retry_keeps_reads": Setup("lin-kv", "txn-list-append", ("delay",)),
     "offsets_without_cas": Setup("lin-kv", "kafka", ("delay",)),
     "lock_without_fencing": Setup("lock", "txn-list-append", ("pause",)),

@@ -11,7 +11,6 @@ from typing import Final, NamedTuple
 
 from benchmarks.detection.command_line import CommandLine
 from benchmarks.detection.outcomes import (
-    Outcome,
     Report,
     Request,
     Trial,
@@ -89,9 +88,9 @@ class Twin:
     def search_within_budget(self, seed: int) -> Search:
         """`--time` is wall-clock time, so on a busy machine further commands use what is left."""
         total = self.simulate(seed, f"--time={CPU_SECONDS}s")
-        while total.trial.outcome is Outcome.MISSED and (left := CPU_SECONDS - total.cpu) > CPU_SECONDS / 5:
+        while total.trial.reply.code in (0, 3) and (left := CPU_SECONDS - total.cpu) > CPU_SECONDS / 5:
             more = self.simulate(seed + total.runs, f"--time={left:.1f}s")
-            trial = more.trial if more.trial.outcome is not Outcome.NO_VERDICT else total.trial
+            trial = total.trial if more.trial.reply.code == 3 else more.trial  # it may have had too few runs
             total = Search(
                 trial, total.runs + more.runs, total.undecided + more.undecided, total.cpu + more.cpu
             )

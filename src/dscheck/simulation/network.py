@@ -117,12 +117,15 @@ class Network:
         requests.append(_Request(now, packet.incarnation))
 
     def find_busiest(self, nodes: Sequence[str]) -> str:
-        """Return the node that sent most messages to the others in the last second; the first if they tie."""
+        """Return the node that sent most messages to the others in the last second; the first if they tie.
+
+        Messages lost to a partition do not count, because a leader that is cut off goes on sending.
+        """
         counts = Counter[str]()
         for message in reversed(self.messages):
             if message.sent < self._events.now - SECOND:
                 break
-            if message.receiver in nodes:
+            if message.receiver in nodes and message.fate != "partitioned":
                 counts[message.sender] += 1
         return max(nodes, key=lambda node: counts[node])
 

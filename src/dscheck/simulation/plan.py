@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, fields, replace
+from itertools import pairwise
 from random import Random
 from typing import Any, Final, Literal, get_args
 
@@ -257,7 +258,9 @@ def _count_needed_nodes(fault: str) -> int:
 def draw_plan(settings: Settings, seed: int) -> Plan:
     """Draw calls and faults. Each seed has its own mix of them, as in swarm testing."""
     calls = _draw_calls(settings, Random(f"{seed} calls"))
-    steps: list[Step] = [*_draw_faults(settings, calls, Random(f"{seed} faults")), *calls]
+    draw_faults = _draw_fault_rounds if seed % 2 else _draw_scattered_faults
+    faults = draw_faults(settings, calls, Random(f"{seed} faults")) if settings.faults else ()
+    steps: list[Step] = [*faults, *calls]
     return Plan(seed, tuple(sorted(steps, key=lambda step: step.time)))
 
 
@@ -278,9 +281,8 @@ _FAULT_SECONDS: Final = ((0.001, 0.1), (0.01, 8.0), (0.3, 3.0), (2.0, 8.0))
 """The ranges of fault durations, of which a run uses one: from instant restarts to several elections."""
 
 
-def _draw_faults(settings: Settings, calls: Sequence[CallStep], rng: Random) -> Iterator[FaultStep]:
-    if not settings.faults:
-        return
+def _draw_scattered_faults(settings: Settings, calls: Sequence[CallStep], rng: Random) -> Iterator[FaultStep]:
+    """Draw faults that are independent of each other."""
     mix = rng.sample(settings.faults, rng.randint(1, len(settings.faults)))
     shortest, longest = rng.choice(_FAULT_SECONDS)
     trigger_share = rng.choice((0.0, 0.5, 0.9))
@@ -299,6 +301,32 @@ def _draw_faults(settings: Settings, calls: Sequence[CallStep], rng: Random) -> 
             # With the time and node of a call, it finds the same message when other steps are removed.
             step = replace(step, time=call.time, trigger=rng.choice(("reply", "message")))
         yield replace(step, duration=min(duration, settings.duration - step.time))
+
+
+def _draw_fault_rounds(settings: Settings, calls: Sequence[CallStep], rng: Random) -> Iterator[FaultStep]:
+    """Draw faults back to back, so that each round strikes while the nodes recover from the one before.
+
+    The faults of a round begin together, in the middle of a call, and aim at the same node.
+    """
+    mix = rng.sample(settings.faults, min(len(settings.faults), rng.randint(2, 3)))
+    leader_share, longest = rng.choice((0.0, 0.9)), rng.choice((1.5, 3.0))
+    first_calls: list[CallStep] = []
+    earliest = rng.randint(0, calls[-1].time // 5)
+    for call in calls:
+        if call.time >= earliest:
+            first_calls.append(call)
+            earliest = call.time + int(rng.uniform(longest / 3, longest) * SECOND)
+    times = [call.time + int(_draw_log_uniform(1, 100, rng) * MILLISECOND) for call in first_calls]
+    times = [min(time, settings.duration - 1) for time in times]
+    for call, (begin, end) in zip(first_calls, pairwise([*times, settings.duration]), strict=True):
+        aims_at_leader = rng.random() < leader_share
+        for name in mix if rng.random() < 0.7 else [rng.choice(mix)]:
+            fault = f"{name}:leader" if aims_at_leader and f"{name}:leader" in FAULTS else name
+            nodes = _draw_targets(fault, call.node, settings.node_names, rng)
+            duration = end - begin
+            if get_fault_kind(fault) in ("kill", "power"):
+                duration //= rng.choice((1, 100))
+            yield FaultStep(begin, fault, duration, nodes, "time", _draw_amount(fault, rng))
 
 
 def _draw_variant(fault: str, size: int, rng: Random) -> str:
