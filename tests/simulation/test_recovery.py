@@ -67,3 +67,22 @@ def test_heartbeats_do_not_make_up_for_replies(workload: str, ignored: int, doub
     run = FakeHost(Stuck).run(CALL, workload=workload)
     assert run.failure is None
     assert [f"n0 answered no {workload}" in doubt.reason for doubt in run.recovery_doubts] == [True] * doubts
+
+
+@pytest.mark.parametrize(("service", "is_named"), [("seq-kv", True), ("lin-kv", False)])
+def test_the_account_names_a_stale_service_behind_a_final_read(service: str, is_named: bool) -> None:
+    class Storing(Slow):
+        def on_broadcast(self, message: Json) -> None:
+            super().on_broadcast(message)
+            for value in range(20):
+                self.send(service, "write", key=0, value=value)
+
+        def on_read(self, message: Json) -> None:
+            self.request = message
+            self.send(service, "read", key=0)
+
+        def on_read_ok(self, message: Json) -> None:
+            super().on_read(self.request)
+
+    run = FakeHost(Storing).run(CALL, workload="broadcast")
+    assert any("stale" in text for text in run.account.assumptions) == is_named

@@ -61,6 +61,7 @@ def test_missing_replication_is_caught(workload: str, phrase: str) -> None:
         ("txn-rw-register", "txn", {"txn": [["r"], 3]}, "repeat the request"),
         ("kafka", "send", {"offset": "1"}, "must be an integer"),
         ("kafka", "poll", {"msgs": {"0": [None]}}, "arrays of"),
+        ("kafka", "list_committed_offsets", {"offsets": {}}, "acknowledged a commit"),
         ("kafka", "list_committed_offsets", {"offsets": dict.fromkeys("0123", 99)}, "has committed offset"),
     ],
 )

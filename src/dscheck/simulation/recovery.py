@@ -19,6 +19,10 @@ _OVERTIME: Final = 2 * SECOND
 """The time for further final reads, where the read of one node is enough."""
 _MAX_EXTENSIONS: Final = 10
 """A step or final read may consist of many requests, so it gets the time limit this many times."""
+_STALE_SERVICE: Final = (
+    "seq-kv may return stale values at any time, as it did during final reads "
+    "(a node catches up by writing a new value to any key)"
+)
 _MIN_IGNORED: Final = 3
 """Fewer requests without a reply do not show that a node is stuck."""
 
@@ -38,6 +42,7 @@ class Recovery:
         self._settle = world.settings.settle + clock_lead
         self._earlier_successes = self._count_successes()
         self._start = 0
+        self._has_stale_reads = False
 
     def run(self) -> Account:
         """Raises RunEnded if a node hangs."""
@@ -66,7 +71,9 @@ class Recovery:
         if workload.has_final_read:
             if workload.needs_settling:
                 events.advance(self._settle)
+            stale_replies = self._world.services.stale_replies
             self._read_every_node()
+            self._has_stale_reads |= self._world.services.stale_replies > stale_replies
         if events.now - self._start >= self._timeout and (silent := self._list_silent_nodes()):
             raise RunEnded(silent[0].describe_hang(events.now - self._start))
 
@@ -149,7 +156,7 @@ class Recovery:
         if not self._clients.is_idle:
             reasons.append("a call of the workload never ended")
         warnings: list[str] = []
-        assumptions = []
+        assumptions = [_STALE_SERVICE] if self._has_stale_reads else []
         if self._world.workload.has_final_read:
             problems = warnings if self._has_read_enough() else reasons
             for name in self._list_unread():

@@ -28,11 +28,17 @@ class Services:
         self._seed = seed
         self._streams: dict[str, Random] = {}
         self._timestamps = count()
+        self._sequential = _SequentialStore(_SEQUENTIAL_VERSIONS)
         self._stores: dict[str, _SequentialStore | _LastWriteWinsStore] = {
             "lin-kv": _SequentialStore(visible_versions=1),
-            "seq-kv": _SequentialStore(_SEQUENTIAL_VERSIONS),
+            "seq-kv": self._sequential,
             "lww-kv": _LastWriteWinsStore(),
         }
+
+    @property
+    def stale_replies(self) -> int:
+        """How often `seq-kv` has answered from a value that was no longer the latest."""
+        return self._sequential.stale_replies
 
     def handle(self, service: str, sender: str, body: Body, time: int) -> Body | None:
         """Return the body of the reply. As in Maelstrom, a message of an unknown type gets none."""
@@ -77,7 +83,7 @@ class _SequentialStore:
 
     def __init__(self, visible_versions: int) -> None:
         self._visible_versions = visible_versions
-        self._latest = 0
+        self._latest = self.stale_replies = 0
         self._seen: dict[str, int] = {}
         self._writes = defaultdict[str, deque[_Write]](lambda: deque(maxlen=visible_versions))
         """The last writes of each key, newest first."""
@@ -92,6 +98,8 @@ class _SequentialStore:
             version = self._latest = self._latest + 1
             if written is not None:
                 self._writes[key].appendleft(_Write(version, written))
+        elif value != self._read(key, self._latest):
+            self.stale_replies += 1
         self._seen[sender] = version
         return reply
 

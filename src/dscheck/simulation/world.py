@@ -41,7 +41,7 @@ class World:
             if workload.needs_topology:
                 setup.append(topology)
             self.nodes[name] = Node(name, machine, setup, self.surroundings)
-        self._services = Services(seed)
+        self.services = Services(seed)
         self.clients = Clients(
             workload,
             names,
@@ -69,7 +69,7 @@ class World:
             return
         packet.mark_received(now)
         if dest in SERVICE_NAMES:
-            if reply := self._services.handle(dest, src, body, now):
+            if reply := self.services.handle(dest, src, body, now):
                 self.network.expect_reply(packet)
                 self.network.post(dest, src, reply)
         elif dest != SETUP_CLIENT:

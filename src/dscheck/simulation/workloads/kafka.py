@@ -8,9 +8,10 @@ from typing import Any, ClassVar, Final
 
 from dscheck.recording.systems.system import Session
 from dscheck.recording.workloads.workload import Client
+from dscheck.simulation.rpc import quote
 from dscheck.simulation.workloads.workload import NodeWorkload, get_session, is_integer, is_integer_list
 
-_MAX_EMPTY_POLLS: Final = 20
+_MAX_STALE_REPLIES: Final = 20
 
 
 class Kafka(NodeWorkload):
@@ -29,6 +30,10 @@ class Kafka(NodeWorkload):
         """The offsets of each key's successful sends."""
         self._committed: dict[str, int] = {}
         """The greatest offset of each key that a client has tried to commit."""
+        self._committed_keys = defaultdict[str, set[str]](set)
+        """The keys of the commits that each node has acknowledged."""
+        self._omissible_keys: set[str] = set()
+        """Their committed offset may be 0, which means the same as none."""
 
     def act(self, client: Client) -> None:
         keys = list(dict.fromkeys(str(self.key(client, uses=32)) for _ in range(self.keys)))
@@ -47,8 +52,19 @@ class Kafka(NodeWorkload):
         positions = dict.fromkeys(ends, 0)
         while ends:
             expects_more = any(positions[key] <= end for key, end in ends.items())
-            if not _poll(client, list(ends), positions, _MAX_EMPTY_POLLS if expects_more else 1):
-                return
+            if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1):
+                break
+        self._check_commits(client)
+
+    def _check_commits(self, client: Client) -> None:
+        """Require only the node's own commits, at any offset, because a later commit may be lower."""
+        session = get_session(client)
+        missing = keys = sorted(self._committed_keys[session.node] - self._omissible_keys)
+        for _ in range(_MAX_STALE_REPLIES):
+            if missing:
+                listed = _list_committed(client, keys)
+                missing = [key for key in missing if key not in listed]
+        session.require(not missing, f"{session.node} has acknowledged a commit of the keys {quote(missing)}")
 
     def _send(self, client: Client, key: str) -> None:
         session, value = get_session(client), client.next()
@@ -61,23 +77,32 @@ class Kafka(NodeWorkload):
     def _commit(self, client: Client, offsets: dict[str, int]) -> None:
         for key, offset in offsets.items():
             self._committed[key] = max(offset, self._committed.get(key, offset))
+            if offset == 0:
+                self._omissible_keys.add(key)
         with client.call("commit", offsets):
             get_session(client).request({"type": "commit_offsets", "offsets": offsets})
+        self._committed_keys[get_session(client).node].update(offsets)
 
     def _assign(self, client: Client, keys: list[str]) -> None:
         """Continue at the committed offsets. They may be stale, but must not skip an uncommitted record."""
         session = get_session(client)
         with client.call("assign", keys):
-            listed = session.request({"type": "list_committed_offsets", "keys": keys}, "offsets")["offsets"]
-            session.require(_is_map_of(is_integer, listed), '"offsets" must map keys to integers')
+            listed = _list_committed(client, keys)
             for key in keys:
-                start, committed = max(0, (listed or {}).get(key, 0)), self._committed.get(key, -1)
+                start, committed = max(0, listed.get(key, 0)), self._committed.get(key, -1)
                 skipped = min(
                     (offset for offset in self._acknowledged.get(key, ()) if committed < offset < start),
                     default=None,
                 )
                 session.require(skipped is None, f'no client has committed offset {skipped} of key "{key}"')
                 client.memory[key] = start
+
+
+def _list_committed(client: Client, keys: list[str]) -> dict[str, int]:
+    session = get_session(client)
+    listed = session.request({"type": "list_committed_offsets", "keys": keys}, "offsets")["offsets"]
+    session.require(_is_map_of(is_integer, listed), '"offsets" must map keys to integers')
+    return listed or {}
 
 
 def _poll(client: Client, keys: list[str], positions: dict[str, int], attempts: int = 1) -> dict[str, int]:
