@@ -247,9 +247,8 @@ def test_nothing_tested_is_undecided(program: type[Echo], faults: list[str], rea
 
 @pytest.mark.slow
 def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
-    result = run(SometimesChatty, max_messages=99).check()
+    result = run(SometimesChatty, max_messages=99, allow_vacuous=True).check()
     assert 0 < len(result.undecided) == 10 - result.runs
-    assert not run(SometimesChatty, max_messages=99, strict=True)
     seed = min(result.undecided)
     assert f"seed={seed}, runs=1" in str(result)
     line = f"echo --max-messages 99 --seed {seed} --runs 1 --allow-vacuous"
@@ -257,10 +256,10 @@ def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     assert "limit of 99 messages" in dscheck("replay", f"echo-{seed}").stdout
 
 
-def test_mostly_undecided_runs_are_no_pass() -> None:
-    result = run(OftenChatty, max_messages=99)
-    assert (result.runs > 0, result.verdict) == (True, Verdict.UNDECIDED)
-    assert "more runs were undecided than passed" in result.sentence()
+def test_a_few_undecided_runs_are_no_pass() -> None:
+    result = run(SometimesChatty, max_messages=99)
+    assert (result.runs > len(result.undecided), result.verdict) == (True, Verdict.UNDECIDED)
+    assert "the run reached the limit" in result.sentence()
 
 
 def test_missing_separator_is_suggested() -> None:

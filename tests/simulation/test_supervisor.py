@@ -69,6 +69,9 @@ WAITS = {
     "pipe": "r, w = os.pipe(); threading.Timer(1000, os.close, [w]).start(); os.read(r, 1)",
     "full pipe": "r, w = os.pipe(); threading.Timer(1000, open(r, 'rb').read, [10**6]).start()\n"
     "assert os.write(w, bytes(10**6)) == 10**6",
+    "socket timeout": "import _socket as s; a, b = s.socketpair()\n"
+    "a.setsockopt(s.SOL_SOCKET, s.SO_RCVTIMEO, (ctypes.c_long * 2)(1000, 0))\n"
+    "assert libc.read(a.fileno(), b'.', 1) == -1",
     "wait4": CHILD + "assert os.wait() == (child, 7 << 8)",
     "waitid": CHILD + "assert os.waitid(os.P_ALL, 0, os.WEXITED).si_status == 7",
     "SIGCHLD": "signal.signal(signal.SIGCHLD, lambda *_: 0)\n" + CHILD + "signal.pause()",
@@ -183,6 +186,23 @@ def test_a_thread_that_waits_in_an_unknown_way_is_preempted(boot, code):
     machine = boot(code)
     finish(machine)
     assert machine.caveats.was_preempted
+
+
+@pytest.mark.slow
+def test_time_passes_in_an_endless_loop_of_calls(boot):
+    turn = boot("while True: os.write(2, b'.')").run(0, SECOND)
+    assert turn.wake_time > SECOND
+    assert len(turn.log) < 30_000
+
+
+@pytest.mark.parametrize("isolate", [True, False])
+def test_a_file_is_modified_at_the_virtual_time(boot, isolate):
+    code = """
+        f = os.open("data", os.O_RDWR | os.O_CREAT)
+        for change in "0", "os.write(f, b'.')", "os.pwrite(f, b'.', 0)", "os.utime('data')":
+            eval(change); time.sleep(5); print(round(time.time() - os.stat("data").st_mtime))
+    """
+    assert finish(boot(code, isolate=isolate)).split() == ["5"] * 4
 
 
 def test_unknown_calls_are_listed(boot):

@@ -130,6 +130,7 @@ impl Disk {
             let durable = self.synced.get(&id).map_or(&empty, |snapshot| &snapshot.content);
             if Content::read(&file)? != *durable {
                 durable.write(&file)?;
+                file.set_modified(metadata.modified()?)?;
                 count += 1;
             }
         }

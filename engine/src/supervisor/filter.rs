@@ -15,7 +15,7 @@ const DETERMINISTIC: &[Sysno] = &[
     close, close_range, dup, dup2, dup3, pipe, pipe2, eventfd, eventfd2, epoll_create, epoll_create1,
     epoll_ctl, lseek, pread64, preadv, readahead, fadvise64, stat, fstat, lstat, newfstatat, statx, statfs,
     fstatfs, access, faccessat, faccessat2, readlink, readlinkat, getdents, getdents64, getcwd, chdir,
-    fchdir, chmod, fchmod, fchmodat, chown, fchown, fchownat, umask, utimensat, getxattr, lgetxattr,
+    fchdir, chmod, fchmod, fchmodat, chown, fchown, fchownat, umask, getxattr, lgetxattr,
     fgetxattr, listxattr, llistxattr, flistxattr,
     // sockets
     socketpair, getsockname, getpeername, getsockopt, setsockopt, listen, shutdown,

@@ -46,6 +46,18 @@ pub fn is_blocking(file: &File) -> bool {
     unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) & libc::O_NONBLOCK == 0 }
 }
 
+/// Returns `SO_RCVTIMEO` or `SO_SNDTIMEO` in nanoseconds, if the file is a socket that has one.
+pub fn read_socket_timeout(file: &File, option: i32) -> Option<i64> {
+    let mut time = libc::timeval { tv_sec: 0, tv_usec: 0 };
+    let mut size = size_of_val(&time) as libc::socklen_t;
+    // SAFETY: the pointers are to a value and its size.
+    unsafe {
+        libc::getsockopt(file.as_raw_fd(), libc::SOL_SOCKET, option, (&raw mut time).cast(), &mut size)
+    };
+    let nanoseconds = time.tv_sec.saturating_mul(1_000_000_000).saturating_add(time.tv_usec * 1000);
+    (nanoseconds > 0).then_some(nanoseconds)
+}
+
 /// Returns the offset of the next data (`SEEK_DATA`) or hole (`SEEK_HOLE`) of a sparse file.
 pub fn seek(file: &File, offset: u64, whence: i32) -> Option<u64> {
     // SAFETY: the call takes no pointer.

@@ -17,6 +17,9 @@ const MAX_STALL: Time = 10 * MILLISECOND;
 /// A thread that polls more often than this without waiting is in a busy loop, and is slowed down.
 const FAST_POLLS: i64 = 20;
 const MAX_POLL_INTERVAL: Time = MILLISECOND;
+/// After this many calls of any kind without waiting, each takes `SLOW_CALL_DURATION`.
+const FAST_CALLS: i64 = 20_000;
+const SLOW_CALL_DURATION: Time = 250 * MICROSECOND;
 
 /// The seeded choices of the scheduler.
 pub struct Schedule {
@@ -113,7 +116,7 @@ impl Supervisor {
         match stop {
             Stop::CallEntry => {
                 self.threads[id].state = State::AtCall;
-                self.threads[id].spin_time = 0;
+                self.count_call(id);
             }
             Stop::Clone => _ = self.add_child(id)?,
             Stop::Vfork => self.threads[id].state = State::InVfork(self.add_child(id)?),
@@ -124,6 +127,16 @@ impl Supervisor {
             Stop::CallExit | Stop::Interrupt => {}
         }
         Ok(())
+    }
+
+    /// Counts any trapped call, so that time passes for a thread in an endless loop of them.
+    fn count_call(&mut self, id: Tracee) {
+        let thread = &mut self.threads[id];
+        thread.spin_time = 0;
+        thread.call_count += 1;
+        if thread.call_count > FAST_CALLS {
+            thread.stalled_until = self.clock.after(SLOW_CALL_DURATION);
+        }
     }
 
     /// Counts a call that may be part of a busy loop. Such a loop would take too long at one tick a round.

@@ -42,6 +42,11 @@ impl Call {
         Call { number, ..self }
     }
 
+    /// Returns the address of 128 unused bytes on the thread's stack, below the red zone.
+    pub fn scratch_address(&self) -> u64 {
+        self.registers.rsp - 256
+    }
+
     /// Puts the number and the arguments into the thread's registers.
     pub fn load(&self) {
         let [rdi, rsi, rdx, r10, r8, r9] = self.arguments;
@@ -126,6 +131,8 @@ pub struct Thread {
     pub may_have_signal: bool,
     /// The number of times that it has polled since it last waited.
     pub poll_count: i64,
+    /// The number of its trapped calls since it last waited.
+    pub call_count: i64,
     /// The real CPU time for which it has been seen to run since its last trapped system call.
     pub spin_time: i64,
 }
@@ -149,6 +156,7 @@ impl Thread {
             next_signal: 0,
             may_have_signal: false,
             poll_count: 0,
+            call_count: 0,
             spin_time: 0,
         }
     }

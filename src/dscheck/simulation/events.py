@@ -12,6 +12,7 @@ from time import monotonic, sleep
 from typing import Any, Final
 
 from dscheck.common.account import Doubt
+from dscheck.common.option_names import format_option
 from dscheck.simulation.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import Failure, Limit, RunEnded
 
@@ -66,7 +67,8 @@ class EventQueue:
                 self._origin -= wait  # catching up would shorten the nodes' timeouts
         if monotonic() >= self._deadline:
             reason = f"the limit on real time ended the run after {self.now / SECOND:.1f} simulated seconds"
-            raise RunEnded(Limit("time", Doubt(reason, "allow more time, or simulate less")))
+            remedy = f"look for a busy loop, or raise {format_option('recovery_timeout')}, which extends it"
+            raise RunEnded(Limit("time", Doubt(reason, remedy)))
         self.now = time
 
 

@@ -4,6 +4,7 @@
 //! cannot block. A call with an invalid descriptor goes to the kernel too, which reports the error.
 
 use std::fs::{File, Metadata};
+use std::io;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 use libc::{POLLIN, POLLOUT, POLLPRI};
@@ -33,27 +34,30 @@ impl Supervisor {
         self.wait_until_ready(call, file, POLLIN)
     }
 
-    pub(super) fn write(&mut self, call: &Call) -> Action {
-        let Some((file, metadata)) = self.inspect(call, 0) else { return Action::Execute };
+    pub(super) fn write(&mut self, call: &Call) -> io::Result<Action> {
+        let Some((file, metadata)) = self.inspect(call, 0) else { return Ok(Action::Execute) };
         let is_send = matches!(call.number, Sysno::sendto | Sysno::sendmsg);
         if self.streams.is_captured(&metadata) && !is_send {
             let data = read_buffers(call);
             let size = data.len() as i64;
             self.streams.capture(&metadata, self.clock.now(), data);
-            return Action::Return(size);
+            return Ok(Action::Return(size));
         }
         if call.number == Sysno::pwritev2
             && call.arguments[5] as i32 & (libc::RWF_SYNC | libc::RWF_DSYNC) != 0
         {
             self.disk.set_write_through(&metadata);
         }
+        if metadata.is_file() {
+            return self.modify_file(call);
+        }
         if metadata.file_type().is_fifo() && os::is_blocking(&file) && !is_send {
             let data = read_buffers(call);
             if data.len() > libc::PIPE_BUF {
-                return continue_write(file, data, 0);
+                return Ok(continue_write(file, data, 0));
             }
         }
-        self.wait_until_ready(call, file, POLLOUT)
+        Ok(self.wait_until_ready(call, file, POLLOUT))
     }
 
     /// Allows copies within the kernel only between regular files. Callers fall back to `read` and `write`.
@@ -126,7 +130,9 @@ impl Supervisor {
         if os::is_ready(&file, events) {
             Action::Execute
         } else if os::is_blocking(&file) && flags & libc::MSG_DONTWAIT == 0 {
-            Action::Wait(Event::Descriptors(vec![(file, events)]), NEVER)
+            let option = if events == POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
+            let timeout = os::read_socket_timeout(&file, option).unwrap_or(NEVER);
+            Action::Wait(Event::Descriptors(vec![(file, events)]), self.clock.after(timeout))
         } else {
             self.count_poll(call.thread);
             Action::Execute
@@ -143,7 +149,7 @@ pub(super) fn continue_write(file: File, data: Vec<u8>, written: usize) -> Actio
     }
 }
 
-/// Completes a call of the `poll` family for which no descriptor became ready.
+/// Completes a call for which no descriptor became ready.
 pub(super) fn time_out(call: &Call) -> Action {
     match call.number {
         Sysno::poll | Sysno::ppoll => {
@@ -159,7 +165,8 @@ pub(super) fn time_out(call: &Call) -> Action {
             }
             call.thread.write_words(call.arguments[4], &[0, 0]); // the time that is left
         }
-        _ => {}
+        Sysno::epoll_wait | Sysno::epoll_pwait | Sysno::epoll_pwait2 => {}
+        _ => return Action::Fail(libc::EAGAIN), // the timeout of a socket
     }
     Action::Return(0)
 }

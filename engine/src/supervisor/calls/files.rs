@@ -1,13 +1,15 @@
 //! Opening, syncing and locking files.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
 use syscalls::Sysno;
 
 use super::Action;
+use super::time::{TIMESPEC, split_time};
 use crate::supervisor::clock::{MILLISECOND, Time};
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
@@ -33,12 +35,45 @@ impl Supervisor {
             if flags & (libc::O_DSYNC | libc::O_DIRECT) != 0 {
                 self.disk.set_write_through(&metadata);
             }
+            if metadata.is_file() && metadata.len() == 0 {
+                self.set_modified_now(&file); // it is new or truncated
+            }
             let path = fs::read_link(os::link_to(&file))?;
             if metadata.is_file() && metadata.nlink() > 0 && !self.disk.contains(&path) {
                 self.note_outside_file(&path);
             }
         }
         Ok(Action::Done)
+    }
+
+    /// Executes a call that changes the file in its first argument.
+    pub(super) fn modify_file(&mut self, call: &Call) -> io::Result<Action> {
+        let Ok(file) = self.threads[call.thread].duplicate(call.arguments[0]) else {
+            return Ok(Action::Execute);
+        };
+        if self.execute(call)? >= 0 {
+            self.set_modified_now(&file);
+        }
+        Ok(Action::Done)
+    }
+
+    /// Replaces the kernel's real time, by which a new file would look years old to the program.
+    fn set_modified_now(&self, file: &File) {
+        if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {
+            _ = file.set_modified(
+                UNIX_EPOCH + Duration::from_nanos(self.clock.read(libc::CLOCK_REALTIME) as u64),
+            );
+        }
+    }
+
+    /// Handles `utimensat`, in which a null pointer means the current time.
+    pub(super) fn touch(&mut self, call: &Call) -> io::Result<Action> {
+        if call.arguments[2] != 0 {
+            return Ok(Action::Execute);
+        }
+        let now = split_time(self.clock.read(libc::CLOCK_REALTIME), TIMESPEC);
+        call.thread.write_words(call.scratch_address(), [now, now].as_flattened());
+        self.execute(&call.with_argument(2, call.scratch_address())).map(Action::Return)
     }
 
     pub(super) fn make_folder(&mut self, call: &Call) -> io::Result<Action> {

@@ -64,7 +64,7 @@ impl Supervisor {
             futex => self.futex(call)?,
 
             read | readv | recvfrom | recvmsg | accept | accept4 => self.read(call),
-            write | writev | pwritev2 | sendto | sendmsg => self.write(call),
+            write | writev | pwritev2 | sendto | sendmsg => self.write(call)?,
             sendfile | splice | tee | vmsplice => self.transfer(call),
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call),
             socket | bind | connect => self.use_socket(call),
@@ -75,9 +75,11 @@ impl Supervisor {
             fsync | fdatasync | msync | sync | syncfs => self.sync(call)?,
             sync_file_range | io_submit => self.allow_unmodelled_sync(call),
             flock | fcntl => self.lock(call)?,
+            pwrite64 | pwritev | ftruncate | fallocate => self.modify_file(call)?,
+            utimensat => self.touch(call)?,
             // These are trapped only so that another thread or a fault can come first.
-            pwrite64 | pwritev | copy_file_range | truncate | ftruncate | fallocate | rename | renameat
-            | renameat2 | link | linkat | symlink | symlinkat | unlink | unlinkat | rmdir => Action::Execute,
+            copy_file_range | truncate | rename | renameat | renameat2 | link | linkat | symlink
+            | symlinkat | unlink | unlinkat | rmdir => Action::Execute,
 
             kill | tkill | tgkill | pidfd_send_signal => self.send_signal(call)?,
             pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),
@@ -105,6 +107,7 @@ impl Supervisor {
                     self.count_poll(call.thread);
                 } else {
                     self.threads[call.thread].poll_count = 0;
+                    self.threads[call.thread].call_count = 0;
                 }
                 self.threads[call.thread].state = State::Waiting(Box::new(Wait { call, event, deadline }));
             }

@@ -57,7 +57,7 @@ impl Supervisor {
         }
         let mut attempt = call.with_argument(index, options | no_hang);
         if is_waitid && attempt.arguments[2] == 0 {
-            attempt.arguments[2] = call.thread.registers().rsp - 256; // unused stack, below the red zone
+            attempt.arguments[2] = call.scratch_address();
         }
         let result = self.execute(&attempt)?;
         // `waitid` returns 0 either way, and sets the first field of its `siginfo_t` if it found a child.

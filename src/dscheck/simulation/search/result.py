@@ -186,7 +186,8 @@ class Simulation(Outcome):
         limits = (
             f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
         )
-        yield Fact("limits", f"for each run, {limits}, and {CHECK_SECONDS:g} s to check it", "note")
+        times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s to check it"
+        yield Fact("limits", f"for each run, {limits}, {times}", "note")
         time = f"{format_duration(self.simulated_seconds)} simulated in {format_duration(self.seconds)}"
         if self.real_time_reason:
             time = f"{format_duration(self.seconds)} in real time, so runs do not repeat"

@@ -130,9 +130,9 @@ class Tally:
         if self.total == len(self.vacuous) + len(self.undecided):
             yield next(iter(self.vacuous.values()))
             return
-        if len(self.undecided) > self.passed:
-            first = next(iter(self.undecided.values()))
-            yield Doubt(f"more runs were undecided than passed: {first.reason}", first.remedy)
+        if self.undecided:  # even one run that does not recover may show a bug
+            seed, first = next(iter(self.undecided.items()))
+            yield Doubt(f"in run {seed}, {first.reason}", first.remedy)
         for name in sorted({*self._counted.outcomes, *self._uncounted.outcomes}):
             if not self._counted.outcomes.get(name, {"ok": 0})["ok"]:
                 yield Doubt(f"no {name} succeeded in a run that passed", "see the nodes' logs")
@@ -153,7 +153,9 @@ class Tally:
             yield f"of {plural(self.repeated, 'seed')} run twice, {_name_runs(self.differing)} did not repeat"
         if self.undecided:
             seed, doubt = next(iter(self.undecided.items()))
-            yield f"not counted: {_name_runs(list(self.undecided))}; in run {seed}, {doubt}"
+            is_among_doubts = self.passed and not self.has_failure
+            reason = "" if is_among_doubts else f"; in run {seed}, {doubt}"
+            yield f"not counted: {_name_runs(list(self.undecided))}{reason}"
         if self.has_failure:
             return
         workload = runner.setup.workload

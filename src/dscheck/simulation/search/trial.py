@@ -22,7 +22,7 @@ from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
-from dscheck.simulation.plan import Plan, Settings
+from dscheck.simulation.plan import SECOND, Plan, Settings
 from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
 from dscheck.simulation.trace import Run
@@ -49,6 +49,13 @@ class Setup:
     settings: Settings
     consistency: tuple[str, ...]
     real_time: bool
+
+    @property
+    def run_seconds(self) -> float:
+        """The limit on the real time of one run. It leaves room for nodes that compute all the time."""
+        settings = self.settings
+        phases = settings.init_timeout + settings.duration + settings.recovery_timeout + settings.settle
+        return CHECK_SECONDS + 3 * settings.nodes * phases / SECOND
 
 
 @dataclass(frozen=True)
@@ -91,8 +98,8 @@ class Runner:
 
     def attempt(self, plan: Plan, budget: Budget) -> Trial:
         """Execute and check a plan. Raises LimitReached if the time runs out before a failure shows."""
-        left = budget.seconds_left
-        deadline = None if left is None else monotonic() + left
+        left, limit = budget.seconds_left, self.setup.run_seconds
+        deadline = monotonic() + (limit if left is None else min(left, limit))
         run = execute(self.host, self.setup.workload, self.setup.settings, plan, deadline)
         trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
         if budget.is_expired and not trial.has_failed:
