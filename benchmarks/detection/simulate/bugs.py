@@ -15,6 +15,7 @@ class Setup:
 
 
 BUGS: Final = {
+    # raft.go
     "no_fsync": Setup("raft", "lin-kv", ("power",)),
     "vote_not_persisted": Setup("raft", "lin-kv", ("kill", "partition", "delay")),
     # Of three nodes, one vote and the candidate's own are already a majority.
@@ -28,6 +29,7 @@ BUGS: Final = {
     "stale_leader_read": Setup("raft", "lin-kv", ("partition",)),
     "new_leader_read": Setup("raft-lease", "lin-kv", ("kill",)),
     "lease_on_wall_clock": Setup("raft-lease", "lin-kv", ("clock", "partition")),
+    # replica.go
     "no_retry": Setup("set", "broadcast", ("drop",)),
     "ack_clears_outbox": Setup("set", "broadcast", ("delay",)),
     "outbox_not_restored": Setup("set", "broadcast", ("kill",)),
@@ -35,11 +37,13 @@ BUGS: Final = {
     "lost_update": Setup("counter", "g-counter"),
     "no_version_check": Setup("counter", "g-counter", ("delay", "duplicate")),
     "merge_by_maximum": Setup("counter", "pn-counter"),
+    # shared.go. These nodes call only a service, which network faults do not affect.
     "stale_seq_kv_read": Setup("seq-kv", "g-counter"),
     "retry_not_idempotent": Setup("lin-kv", "pn-counter", ("pause",)),
-    "retry_keeps_reads": Setup("lin-kv", "txn-list-append", ("delay",)),
-    "offsets_without_cas": Setup("lin-kv", "kafka", ("delay",)),
+    "retry_keeps_reads": Setup("lin-kv", "txn-list-append"),
+    "offsets_without_cas": Setup("lin-kv", "kafka"),
     "lock_without_fencing": Setup("lock", "txn-list-append", ("pause",)),
+    # ids.go, disk.go and messages.go
     "ids_from_clock": Setup("clock-ids", "unique-ids", ("clock",)),
     "rename_without_fsync": Setup("block-ids", "unique-ids", ("power",)),
     "overwrite_in_place": Setup("block-ids", "unique-ids", ("kill",)),
