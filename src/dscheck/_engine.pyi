@@ -1422,9 +1422,15 @@ class Supervisor:
     def __new__(cls, folders: Sequence[str], is_isolated: bool) -> Supervisor: ...
     def start(self, command: Sequence[bytes], environment: Sequence[bytes], seed: int) -> None: ...
     def run(
-        self, now: int, until: int, clock_offset: int, data: bytes, stop_at_output: bool
+        self,
+        now: int,
+        until: int,
+        clock_offset: int,
+        data: bytes,
+        stop_at_output: bool,
+        stop_at_file_change: bool,
     ) -> tuple[
-        tuple[int, int | None, list[tuple[int, bytes]], list[tuple[int, bytes]], int | None],
+        tuple[int, int | None, list[tuple[int, bytes]], list[tuple[int, bytes]], int | None, bool],
         tuple[set[str], set[str], set[str], bool] | None,
     ]:
         """Return the fields of a `Turn`, and those of `Caveats` if there are new ones."""

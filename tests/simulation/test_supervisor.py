@@ -178,7 +178,7 @@ def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
 @pytest.mark.parametrize(
     "code",
     [
-        "done = []; threading.Timer(0.05, done.append, [1]).start()\nwhile not done: pass",
+        "n, done = 0, []; threading.Timer(0.05, done.append, [1]).start()\nwhile not done: n += 1",
         "os.mkfifo('f'); threading.Timer(0.05, os.open, ['f', os.O_RDWR]).start(); open('f', 'w')",
     ],
 )
@@ -203,6 +203,35 @@ def test_a_file_is_modified_at_the_virtual_time(boot, isolate):
             eval(change); time.sleep(5); print(round(time.time() - os.stat("data").st_mtime))
     """
     assert finish(boot(code, isolate=isolate)).split() == ["5"] * 4
+
+
+@pytest.mark.slow
+def test_a_spin_lock_repeats_exactly(boot):
+    code = """
+        lock = ctypes.byref(ctypes.c_int())
+        libc.pthread_spin_init(lock, 0); libc.pthread_spin_lock(lock)
+        for _ in range(5):
+            threading.Timer(0.1, libc.pthread_spin_unlock, [lock]).start()
+            libc.pthread_spin_lock(lock); print(time.time_ns())
+    """
+    first, second = boot(code), boot(code)
+    assert finish(first) == finish(second)
+    assert first.caveats == Caveats()
+
+
+@pytest.mark.slow
+def test_a_search_for_a_cycle_leaves_no_trace(boot):
+    code = "sum(range({})); print(time.time_ns(), os.urandom(4))"
+    assert finish(boot(code.format("5 * 10**6"))) == finish(boot(code.format("5 * 10**0")))
+
+
+def test_a_kill_can_come_between_a_truncation_and_the_write(boot):
+    machine = boot(["sh", "-c", "test -f data && echo [$(cat data)]; echo new > data"])
+    machine.stops_at_file_change = True
+    assert machine.run(0, SECOND).has_changed_file
+    machine.stops_at_file_change = False
+    machine.start(2)
+    assert finish(machine) == "[]"
 
 
 def test_unknown_calls_are_listed(boot):

@@ -3,6 +3,7 @@
 //! * `filter` stops a thread at each system call that is not known to be deterministic;
 //! * `calls` answers the call, lets the kernel execute it, or makes the thread wait;
 //! * `scheduler` chooses the next thread, and advances the `clock` when all of them wait;
+//! * `watchdog` and `spinning` switch away from a thread that makes no system call;
 //! * `processes` follows the starts and ends of threads;
 //! * `disk` keeps what would survive a power loss.
 //!
@@ -17,6 +18,7 @@ mod launch;
 mod os;
 mod processes;
 mod scheduler;
+mod spinning;
 mod streams;
 mod thread;
 mod tracee;
@@ -54,6 +56,7 @@ pub struct Turn {
     pub output: Vec<Chunk>,
     pub log: Vec<Chunk>,
     pub exit_status: Option<i32>,
+    pub has_changed_file: bool,
     pub caveats: Caveats,
 }
 
@@ -73,6 +76,8 @@ pub struct Supervisor {
     /// The process that `start` created. Its end is the end of the program.
     root: Option<Tracee>,
     exit_status: Option<i32>,
+    stop_at_file_change: bool,
+    has_changed_file: bool,
 }
 
 impl Supervisor {
@@ -93,6 +98,8 @@ impl Supervisor {
             entropy: Random::new(0, 0),
             root: None,
             exit_status: None,
+            stop_at_file_change: false,
+            has_changed_file: false,
         })
     }
 
@@ -108,6 +115,7 @@ impl Supervisor {
             isolation::choose_next_process_id(&mut self.entropy);
         }
         let root = launch::spawn(command, environment, &self.streams)?;
+        self.watchdog.reset();
         self.root = Some(root);
         self.threads.push(Thread::first_of_process(root)?);
         self.threads[root].duplicate(0)?; // some containers allow ptrace, but not this
@@ -122,15 +130,25 @@ impl Supervisor {
         clock_offset: Time,
         input: &[u8],
         stop_at_output: bool,
+        stop_at_file_change: bool,
     ) -> io::Result<Turn> {
         self.clock.advance_to(now);
         self.clock.set_wall_offset(clock_offset);
         self.streams.begin_turn(input, stop_at_output);
+        self.stop_at_file_change = stop_at_file_change;
         self.schedule.begin_turn(now);
         let wake_time = self.run_threads(until)?;
         let (output, log) = self.streams.take_chunks();
         let caveats = std::mem::take(&mut self.caveats);
-        Ok(Turn { time: self.clock.now(), wake_time, output, log, exit_status: self.exit_status, caveats })
+        Ok(Turn {
+            time: self.clock.now(),
+            wake_time,
+            output,
+            log,
+            exit_status: self.exit_status,
+            has_changed_file: std::mem::take(&mut self.has_changed_file),
+            caveats,
+        })
     }
 
     /// Kills all of the program's processes, and waits for their end.

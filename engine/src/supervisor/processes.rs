@@ -12,7 +12,6 @@ use super::tracee::{self, Stop, Tracee};
 impl Supervisor {
     /// Waits until the running thread stops or ends.
     pub(super) fn wait_for_stop(&mut self, id: Tracee) -> io::Result<Stop> {
-        self.watchdog.reset();
         let mut ended = Vec::new();
         let stop = loop {
             match tracee::wait()? {

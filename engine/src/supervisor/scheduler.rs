@@ -24,7 +24,7 @@ const SLOW_CALL_DURATION: Time = 250 * MICROSECOND;
 /// The seeded choices of the scheduler.
 pub struct Schedule {
     seed: u64,
-    random: Random,
+    pub random: Random,
     stall_one_in: usize,
 }
 
@@ -84,6 +84,7 @@ impl Supervisor {
     /// Runs a thread until it waits, ends or is switched out.
     fn run_thread(&mut self, id: Tracee) -> io::Result<()> {
         loop {
+            self.watchdog.reset();
             match std::mem::take(&mut self.threads[id].state) {
                 State::AtCall => self.handle_call(id)?,
                 State::Waiting(wait) => self.end_wait(*wait)?,
@@ -110,8 +111,7 @@ impl Supervisor {
     pub(super) fn run_to_next_stop(&mut self, id: Tracee) -> io::Result<()> {
         let process = self.threads[id].process;
         self.clock.allow_untrapped_reads();
-        id.resume(std::mem::take(&mut self.threads[id].next_signal));
-        let stop = self.wait_for_stop(id)?;
+        let stop = self.resume(id)?;
         self.clock.advance_to(self.clock.after(TICK));
         match stop {
             Stop::CallEntry => {
@@ -129,10 +129,30 @@ impl Supervisor {
         Ok(())
     }
 
+    /// Resumes a thread, and returns its next stop. Interrupts that do not stall it must leave no trace.
+    fn resume(&mut self, id: Tracee) -> io::Result<Stop> {
+        let thread = &mut self.threads[id];
+        let mut signal = std::mem::take(&mut thread.next_signal);
+        let mut may_spin = thread.spin_count > 0 && signal == 0;
+        loop {
+            if may_spin {
+                if let Some(stop) = self.stall_if_spinning(id)? {
+                    return Ok(stop);
+                }
+            }
+            id.resume(std::mem::take(&mut signal));
+            match self.wait_for_stop(id)? {
+                Stop::Interrupt if !self.watchdog.has_preempted => may_spin = true,
+                stop => return Ok(stop),
+            }
+        }
+    }
+
     /// Counts any trapped call, so that time passes for a thread in an endless loop of them.
     fn count_call(&mut self, id: Tracee) {
         let thread = &mut self.threads[id];
         thread.spin_time = 0;
+        thread.spin_count = 0;
         thread.call_count += 1;
         if thread.call_count > FAST_CALLS {
             thread.stalled_until = self.clock.after(SLOW_CALL_DURATION);

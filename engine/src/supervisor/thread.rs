@@ -133,6 +133,8 @@ pub struct Thread {
     pub poll_count: i64,
     /// The number of its trapped calls since it last waited.
     pub call_count: i64,
+    /// How often it was found in a cycle since its last trapped system call.
+    pub spin_count: i64,
     /// The real CPU time for which it has been seen to run since its last trapped system call.
     pub spin_time: i64,
 }
@@ -157,6 +159,7 @@ impl Thread {
             may_have_signal: false,
             poll_count: 0,
             call_count: 0,
+            spin_count: 0,
             spin_time: 0,
         }
     }

@@ -91,6 +91,10 @@ impl Tracee {
         unsafe { libc::ptrace(libc::PTRACE_SYSCALL, self.0, 0u64, 0u64) };
     }
 
+    pub fn single_step(self) {
+        unsafe { libc::ptrace(libc::PTRACE_SINGLESTEP, self.0, 0u64, 0u64) };
+    }
+
     pub fn interrupt(self) {
         unsafe { libc::ptrace(libc::PTRACE_INTERRUPT, self.0, 0u64, 0u64) };
     }
@@ -112,6 +116,14 @@ impl Tracee {
             let mut registers: Registers = zeroed();
             libc::ptrace(libc::PTRACE_GETREGS, self.0, 0u64, &raw mut registers);
             registers
+        }
+    }
+
+    pub fn vector_registers(self) -> [u32; 64] {
+        unsafe {
+            let mut registers: libc::user_fpregs_struct = zeroed();
+            libc::ptrace(libc::PTRACE_GETFPREGS, self.0, 0u64, &raw mut registers);
+            registers.xmm_space
         }
     }
 

@@ -1,13 +1,15 @@
-//! Preempts a thread that does not stop by itself: it spins, or waits in a call that is not simulated.
+//! Interrupts a thread that does not stop by itself: it spins, or waits in a call that is not simulated.
 //!
-//! Such a thread may be waiting for another one, so it is not a hang. The point of a preemption depends on
-//! real time, so the run may not repeat.
+//! Such a thread may be waiting for another one, so it is not a hang. The first interrupts only let
+//! `spinning` look for a cycle. Later ones preempt the thread, at a point that depends on real time.
 
 use std::ptr::null_mut;
 
 use super::clock::{MICROSECOND, MILLISECOND, SECOND, Time};
 use super::thread::Thread;
 
+/// The CPU time without a stop after which the first search for a cycle begins.
+const FIRST_SEARCH: i64 = 20 * MILLISECOND;
 /// The CPU time without a stop after which the first preemption comes. Compilers and start-up need less.
 const FIRST_SLICE: i64 = SECOND;
 /// The CPU time for later preemptions.
@@ -15,11 +17,16 @@ const SLICE: i64 = 5 * MILLISECOND;
 /// After this much CPU time in one loop, virtual time passes `SPEED_UP` times as fast as CPU time.
 const ENDLESS_LOOP: i64 = 3 * SECOND;
 const SPEED_UP: i64 = 50;
+const MAX_SLEEP_COUNT: u32 = 4;
 
 pub struct Watchdog {
     slice: i64,
     /// The CPU time of the running process at the first alarm since it was resumed.
     first_sample: Option<i64>,
+    next_search: i64,
+    /// The number of consecutive alarms at which the running thread was asleep in the kernel.
+    sleep_count: u32,
+    pub has_preempted: bool,
 }
 
 impl Watchdog {
@@ -33,15 +40,24 @@ impl Watchdog {
             libc::sigaction(libc::SIGALRM, &action, null_mut());
             libc::sigprocmask(libc::SIG_SETMASK, &std::mem::zeroed(), null_mut());
         }
-        set_alarm_interval(FIRST_SLICE / 5);
-        Watchdog { slice: FIRST_SLICE, first_sample: None }
+        set_alarm_interval(FIRST_SEARCH);
+        Watchdog {
+            slice: FIRST_SLICE,
+            first_sample: None,
+            next_search: FIRST_SEARCH,
+            sleep_count: 0,
+            has_preempted: false,
+        }
     }
 
     pub fn reset(&mut self) {
         self.first_sample = None;
+        self.next_search = FIRST_SEARCH;
+        self.sleep_count = 0;
+        self.has_preempted = false;
     }
 
-    /// Handles an alarm. If it interrupts the thread, it returns the virtual time that the thread has used.
+    /// Handles an alarm. If it preempts the thread, it returns the virtual time that the thread has used.
     pub fn check(&mut self, thread: &mut Thread) -> Option<Time> {
         let sample = thread.process.cpu_time();
         let Some(first_sample) = self.first_sample else {
@@ -49,13 +65,21 @@ impl Watchdog {
             return None;
         };
         let used = sample - first_sample;
-        if used < self.slice && !thread.id.read_proc("status").contains("State:\tS") {
+        let is_asleep = thread.id.read_proc("status").contains("State:\tS");
+        self.sleep_count = if is_asleep { self.sleep_count + 1 } else { 0 };
+        if used < self.slice && self.sleep_count < MAX_SLEEP_COUNT {
+            if used >= self.next_search {
+                self.next_search = 6 * used;
+                thread.id.interrupt();
+            }
             return None;
         }
         thread.id.interrupt();
         thread.spin_time += used;
         self.slice = SLICE;
         self.reset();
+        self.has_preempted = true;
+        thread.spin_count = 0;
         set_alarm_interval(SLICE / 2);
         Some(if thread.spin_time > ENDLESS_LOOP { SPEED_UP * SLICE } else { SLICE })
     }

@@ -36,7 +36,7 @@ impl Supervisor {
                 self.disk.set_write_through(&metadata);
             }
             if metadata.is_file() && metadata.len() == 0 {
-                self.set_modified_now(&file); // it is new or truncated
+                self.note_change(&file); // it is new or truncated
             }
             let path = fs::read_link(os::link_to(&file))?;
             if metadata.is_file() && metadata.nlink() > 0 && !self.disk.contains(&path) {
@@ -52,13 +52,15 @@ impl Supervisor {
             return Ok(Action::Execute);
         };
         if self.execute(call)? >= 0 {
-            self.set_modified_now(&file);
+            self.note_change(&file);
         }
         Ok(Action::Done)
     }
 
-    /// Replaces the kernel's real time, by which a new file would look years old to the program.
-    fn set_modified_now(&self, file: &File) {
+    fn note_change(&mut self, file: &File) {
+        self.has_changed_file = true;
+        self.streams.must_end_turn |= self.stop_at_file_change;
+        // By the kernel's real time, a new file would look years old to the program.
         if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {
             _ = file.set_modified(
                 UNIX_EPOCH + Duration::from_nanos(self.clock.read(libc::CLOCK_REALTIME) as u64),
@@ -94,7 +96,10 @@ impl Supervisor {
     fn note_outside_file(&mut self, path: &Path) {
         let name = path.to_string_lossy();
         // Python's bytecode cache and the JVM's counters hold none of the program's state.
-        if !(path.starts_with("/proc") || name.contains("__pycache__") || name.contains("hsperfdata_")) {
+        let is_cache = ["__pycache__", "hsperfdata_"].iter().any(|part| name.contains(part));
+        // A program should work without ~/.cache, but what it can write there reaches the next run.
+        let is_refused_cache = self.is_isolated && path.iter().any(|part| part == ".cache");
+        if !(path.starts_with("/proc") || is_cache || is_refused_cache) {
             self.caveats.outside_files.insert(name.into_owned());
         }
     }

@@ -26,6 +26,7 @@ class Turn(NamedTuple):
     """Its standard error."""
     exit_status: int | None = None
     """None while the program runs. Minus the signal's number if a signal ended it."""
+    has_changed_file: bool = False
 
 
 @dataclass(slots=True)
@@ -55,6 +56,8 @@ class Machine(ABC):
         self.caveats = Caveats()
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
+        self.stops_at_file_change = False
+        """Whether a turn ends directly after a file is created, truncated or written. Not in real time."""
 
     @abstractmethod
     def start(self, seed: int) -> None:

@@ -143,11 +143,11 @@ class _SupervisedMachine(Machine):
             raise
 
     def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
-        request = ("run", (now, until, self.clock_offset, data, stop_at_output))
-        (time, wake_time, output, log, exit_status), caveats = self._request("run a node", request)
+        request = ("run", (now, until, self.clock_offset, data, stop_at_output, self.stops_at_file_change))
+        (time, wake_time, output, log, *rest), caveats = self._request("run a node", request)
         if caveats:
             self.caveats.update(Caveats(*caveats))
-        return Turn(time, wake_time, list(map(Chunk._make, output)), list(map(Chunk._make, log)), exit_status)
+        return Turn(time, wake_time, list(map(Chunk._make, output)), list(map(Chunk._make, log)), *rest)
 
     def set_paused(self, is_paused: bool) -> None:
         """Do nothing: the program runs only during a turn."""

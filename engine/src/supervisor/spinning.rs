@@ -1,0 +1,98 @@
+//! Switches away from a thread that spins on memory, at a point that is the same in every run.
+//!
+//! While no other thread runs, such a loop goes through a cycle of states. The supervisor single-steps it
+//! until a state recurs, and then on to a point that depends only on the cycle and the seed. So it does not
+//! matter when the search began, and a search that finds no cycle has no effect on the run.
+
+use std::io;
+
+use super::Supervisor;
+use super::clock::{MICROSECOND, MILLISECOND, Time};
+use super::tracee::{Stop, Tracee};
+
+const MAX_CYCLE_INSTRUCTIONS: usize = 3000;
+/// A thread is stalled for this much longer each time that it is still found spinning.
+const STALL_INCREMENT: Time = 500 * MICROSECOND;
+const MAX_STALL: Time = 100 * MILLISECOND;
+const RED_ZONE: u64 = 128;
+const COMPARED_STACK_BYTES: usize = 1024;
+
+impl Supervisor {
+    /// Stalls a stopped thread if it is in a cycle, and then returns `Stop::Interrupt`.
+    ///
+    /// Otherwise it returns the stop that the thread has reached meanwhile, if any.
+    pub(super) fn stall_if_spinning(&mut self, id: Tracee) -> io::Result<Option<Stop>> {
+        // The first step may only leave a system call or enter a signal handler.
+        if let Some(stop) = self.step(id)? {
+            return Ok(Some(stop));
+        }
+        let mut cycle = vec![read_general_registers(id)];
+        let other_state = read_other_state(id);
+        loop {
+            if let Some(stop) = self.step(id)? {
+                return Ok(Some(stop));
+            }
+            let registers = read_general_registers(id);
+            if registers == cycle[0] && read_other_state(id) == other_state {
+                break;
+            }
+            if cycle.len() == MAX_CYCLE_INSTRUCTIONS {
+                return Ok(None);
+            }
+            cycle.push(registers);
+        }
+        // The least rotation is the same for any starting point. A fixed offset from it might hold a lock.
+        let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
+        let least = (0..cycle.len()).min_by(|&one, &other| rotation(one).cmp(rotation(other))).unwrap_or(0);
+        for _ in 0..(least + self.schedule.random.below(cycle.len())) % cycle.len() {
+            if let Some(stop) = self.step(id)? {
+                return Ok(Some(stop));
+            }
+        }
+        let thread = &mut self.threads[id];
+        thread.spin_count += 1;
+        thread.stalled_until = self.clock.after((thread.spin_count * STALL_INCREMENT).min(MAX_STALL));
+        Ok(Some(Stop::Interrupt))
+    }
+
+    /// Executes one instruction. Returns the stop that came first, if any.
+    fn step(&mut self, id: Tracee) -> io::Result<Option<Stop>> {
+        loop {
+            id.single_step();
+            match self.wait_for_stop(id)? {
+                Stop::Signal(libc::SIGTRAP) => return Ok(None),
+                Stop::Interrupt if !self.watchdog.has_preempted => {}
+                stop => return Ok(Some(stop)),
+            }
+        }
+    }
+}
+
+fn read_general_registers(id: Tracee) -> [u64; 17] {
+    let libc::user_regs_struct {
+        rip,
+        rsp,
+        rbp,
+        rax,
+        rbx,
+        rcx,
+        rdx,
+        rsi,
+        rdi,
+        r8,
+        r9,
+        r10,
+        r11,
+        r12,
+        r13,
+        r14,
+        r15,
+        ..
+    } = id.registers();
+    [rip, rsp, rbp, rax, rbx, rcx, rdx, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
+}
+
+/// Returns the other places in which a loop that ends by itself may keep its counter.
+fn read_other_state(id: Tracee) -> ([u32; 64], Vec<u8>) {
+    (id.vector_registers(), id.read(id.registers().rsp.wrapping_sub(RED_ZONE), COMPARED_STACK_BYTES))
+}
