@@ -62,7 +62,8 @@ class Nemesis:
             begin("")
             return
         watches = self._nodes[nodes[0]].watches
-        watch = Watch(step.trigger, partial(begin, f", right after the next {step.trigger} of {nodes[0]}"))
+        event = "file change" if step.trigger == "write" else step.trigger
+        watch = Watch(step.trigger, partial(begin, f", right after the next {event} of {nodes[0]}"))
 
         def stop_waiting() -> None:
             if watch in watches:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.formatting import format_duration, shorten
-from dscheck.simulation.envelopes import SETUP_CLIENT, Envelope, build_envelope, is_client, parse_envelope
+from dscheck.simulation.envelopes import SETUP_CLIENT, build_envelope, is_client, parse_envelope
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import OutputMeter
 from dscheck.simulation.machines.machine import Chunk, Machine, Turn
@@ -27,7 +27,7 @@ _KEPT_LOG_BYTES: Final = 2**20
 
 
 class Watch(NamedTuple):
-    """An action that runs directly after the node's next message of some kind."""
+    """An action that runs directly after the node's next message of some kind, or write to a file."""
 
     trigger: Trigger
     action: Callable[[], None]
@@ -225,9 +225,12 @@ class Node:
         until = now + process.lookahead
         if fault_times := self._around.fault_times:
             until = min(until, max(fault_times[0], now + _MIN_LOOKAHEAD))
+        self.machine.stops_at_file_change = any(watch.trigger == "write" for watch in self.watches)
         turn = self.machine.run(now, until, data, stop_at_output=bool(self.watches))
         if turn.output or turn.log:
             self._read_output(process, turn)
+        if turn.has_changed_file:
+            self._fire_watches(turn.time, "write")
         if turn.exit_status is not None:
             process.has_exited = True
             text = f"{self.name} {_describe_exit(turn.exit_status)}"
@@ -272,10 +275,9 @@ class Node:
         self.last_output, self.ignored_requests = time, 0
         self._events.schedule(time, self._network.send, self.name, envelope, self._incarnation)
         if self.watches and envelope.dest != SETUP_CLIENT:
-            self._fire_watches(time, envelope)
+            self._fire_watches(time, "reply" if is_client(envelope.dest) else "message")
 
-    def _fire_watches(self, time: int, envelope: Envelope) -> None:
-        trigger = "reply" if is_client(envelope.dest) else "message"
+    def _fire_watches(self, time: int, trigger: Trigger) -> None:
         for watch in [watch for watch in self.watches if watch.trigger == trigger]:
             self.watches.remove(watch)
             self.pause()  # the machine is ahead of the run's clock, and must not move on before the action

@@ -31,7 +31,7 @@ FAULTS: Final = (
 """The names of all faults. In `Settings.faults`, a kind includes its variants."""
 
 Distribution = Literal["constant", "uniform", "exponential"]
-Trigger = Literal["time", "reply", "message"]
+Trigger = Literal["time", "reply", "message", "write"]
 
 
 def get_fault_kind(fault: str) -> str:
@@ -148,7 +148,7 @@ class FaultStep:
     nodes: tuple[str, ...]
     """The targets, or one side of a partition. A variant has all nodes, in the order that breaks ties."""
     trigger: Trigger = "time"
-    """Whether it waits for its first node's next reply to a client, or message to a node or service."""
+    """It may wait for its first node's next reply to a client, other message, or write to a file."""
     amount: int = 0
     """The offset of `clock`, or the percentage of messages that `drop`, `delay` or `duplicate` affects."""
 
@@ -299,7 +299,7 @@ def _draw_scattered_faults(settings: Settings, calls: Sequence[CallStep], rng: R
         )
         if rng.random() < trigger_share:
             # With the time and node of a call, it finds the same message when other steps are removed.
-            step = replace(step, time=call.time, trigger=rng.choice(("reply", "message")))
+            step = replace(step, time=call.time, trigger=_draw_trigger(fault, rng))
         yield replace(step, duration=min(duration, settings.duration - step.time))
 
 
@@ -327,6 +327,12 @@ def _draw_fault_rounds(settings: Settings, calls: Sequence[CallStep], rng: Rando
             if get_fault_kind(fault) in ("kill", "power"):
                 duration //= rng.choice((1, 100))
             yield FaultStep(begin, fault, duration, nodes, "time", _draw_amount(fault, rng))
+
+
+def _draw_trigger(fault: str, rng: Random) -> Trigger:
+    if get_fault_kind(fault) in ("kill", "power") and rng.random() < 1 / 3:
+        return "write"
+    return rng.choice(("reply", "message"))
 
 
 def _draw_variant(fault: str, size: int, rng: Random) -> str:
