@@ -183,6 +183,12 @@ def test_the_account_is_kept_with_the_history(record, reserved: int, monkeypatch
     assert (metadata["last_error"], verify(history).verdict) == ("out of order", Verdict.HOLDS)
 
 
+def test_the_account_counts_final_reads(record) -> None:
+    history = read(record("set", lambda _: False))
+    assert history.final.any()
+    assert sum(exercise.count for exercise in history.account.exercised) == len(history)
+
+
 def test_an_unfinished_run_is_undecided(record, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.recording.run.store_account", lambda *_: None)  # as after kill -9
     assert "was killed" in verify(record("set", lambda _: False)).account.obstacle

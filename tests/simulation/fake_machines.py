@@ -104,6 +104,9 @@ class FakeMachine(Machine):
         self.kill()
         return 0
 
+    def read_files(self) -> dict[str, bytes]:
+        return {}
+
     def close(self) -> None:
         self.is_closed = True
 

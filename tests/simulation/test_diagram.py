@@ -50,7 +50,12 @@ def draw_with_witness(run: Run) -> Element:
 
 def draw(messages: list[Message], **fields) -> Element:
     run = replace(
-        FakeHost(Echo).run(), messages=messages, recovery_time=SECOND, simulated_time=SECOND, **fields
+        FakeHost(Echo).run(),
+        messages=messages,
+        start_time=0,
+        recovery_time=SECOND,
+        simulated_time=SECOND,
+        **fields,
     )
     return fromstring(f"<body>{draw_sequence_diagram(run, None)}</body>")
 
@@ -149,3 +154,15 @@ def test_texts_of_the_program_stay_short_text(value: object) -> None:
     tooltip = find_all(diagram, "stripe")[0].get("data-tip")
     assert message.line.decode()[:500] in tooltip
     assert len(tooltip) < 2000
+
+
+def test_start_up_is_one_row(failed_run: Run) -> None:
+    notes = list_notes(draw_with_witness(failed_run))
+    assert notes[0].startswith("… 12 messages at start-up: init, init_ok")
+
+
+def test_log_lines_that_repeat_a_message_are_only_counted() -> None:
+    log = b'00:00:02 Received {n0 n1 {"type":"ping"}}\nSent {"body":{"type":"pong"}}\nSent 3 values\n'
+    diagram = draw([], log_chunks={"n1": [Chunk(SECOND, log)]})
+    assert list_notes(diagram) == ["n1 logs: Sent 3 values"]
+    assert "Left out: 2 log lines." in diagram.findtext("p")

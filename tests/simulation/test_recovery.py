@@ -86,3 +86,17 @@ def test_the_account_names_a_stale_service_behind_a_final_read(service: str, is_
 
     run = FakeHost(Storing).run(CALL, workload="broadcast")
     assert any("stale" in text for text in run.account.assumptions) == is_named
+
+
+@pytest.mark.parametrize("offset", [-20 * SECOND, 20 * SECOND])
+def test_a_clock_that_was_off_extends_the_time_to_converge(offset: int) -> None:
+    run = FakeHost(Slow).run(
+        FaultStep(0, "clock", SECOND, ("n0",), amount=offset), CALL, workload="broadcast"
+    )
+    assert check_run(run, BROADCAST).verdict is Verdict.HOLDS
+
+
+def test_final_reads_are_counted_but_test_nothing_alone() -> None:
+    run = FakeHost(Gossip).run(workload="broadcast")
+    assert run.outcomes == {"read": {"ok": 3, "failed": 0, "unknown": 0}}
+    assert check_run(run, BROADCAST).is_vacuous

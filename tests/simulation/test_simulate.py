@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -17,12 +18,13 @@ import pytest
 from command import dscheck
 from dscheck import DscheckError, Simulation, Verdict, simulate
 from dscheck.common.cluster import Cluster
-from dscheck.common.limits import LimitReached
+from dscheck.common.limits import Budget, LimitReached
 from dscheck.simulation.plan import CallStep, FaultStep
 from dscheck.simulation.run import execute
 from dscheck.simulation.search import trial
 from dscheck.simulation.search.seeds import Summaries, search_seeds
 from dscheck.simulation.search.tally import Summary, Tally
+from dscheck.simulation.services import Services
 from simulation.fake_machines import Echo, FakeHost, Json
 from simulation.test_run import Gossip
 
@@ -36,6 +38,25 @@ class SendsOnce(Gossip):
         super().on_broadcast(message)
         for peer in self.peers:
             self.send(peer, "gossip", values=[message["body"]["message"]])
+
+
+class LosesLate(Gossip):
+    def on_broadcast(self, message: Json) -> None:
+        if len(self.machine.disk) < 25:
+            self.machine.disk.add(message["body"]["message"])
+        self.reply(message)
+
+
+class Store(Echo):
+    def on_init(self, message: Json) -> None:
+        self.services = Services(0)
+        self.reply(message)
+
+    def on_cas(self, message: Json) -> None:
+        body = self.services.handle("lin-kv", self.name, message["body"], 0)
+        self.send(message["src"], body.pop("type"), **body)
+
+    on_read = on_write = on_cas
 
 
 class Crashes(Echo):
@@ -83,16 +104,10 @@ class Irregular(SendsOnce):
 
 
 class SometimesChatty(Echo):
-    one_in = 10
-
     def on_init(self, message: Json) -> None:
         super().on_init(message)
-        for _ in range(100 if self.machine.seeds[0] % self.one_in == 0 else 0):
+        for _ in range(100 if self.machine.seeds[0] % 10 == 0 else 0):
             self.send(self.peers[0], "chat")
-
-
-class OftenChatty(SometimesChatty):
-    one_in = 3
 
 
 class RecordsCores(Echo):
@@ -144,7 +159,27 @@ def test_messages_are_counted_per_operation() -> None:
         "per_operation": 2 * broadcasts / data["operations"],
     }
     assert data["messages"]["all"]["count"] == 2 * broadcasts + 2 * data["operations"] + 12  # init, topology
-    assert 0.001 <= data["latency_ms"]["median"] <= data["latency_ms"]["max"]
+    assert 0.001 <= data["reply_latency_ms"]["median"] <= data["reply_latency_ms"]["max"]
+
+
+@pytest.mark.parametrize("latency", [0, 100])
+def test_stable_latency_is_the_time_until_every_read_has_an_element(latency: int) -> None:
+    result = run(SendsOnce, runs=1, latency=latency, seconds=1, rate=100)
+    assert 0.8 * latency <= result.to_json()["stable_latency_ms"]["max"] <= latency + 1
+    assert "stable latency" in str(result)
+
+
+def test_cas_that_finds_another_value_is_counted_apart() -> None:
+    result = simulate("lin-kv", [sys.executable, "Store"], nodes=1, runs=1, into="saved").check()
+    swaps = Path("saved/messages.jsonl").read_bytes().count(b"cas_ok")
+    assert re.search(rf"cas calls: {swaps} ok, \d+ mismatched", str(result))
+
+
+def test_long_plan_shows_the_calls_of_its_witness() -> None:
+    result = run(LosesLate, nodes=1, rate=50, shrink=0)
+    lost = re.search(r"element (\d+) was added", str(result))[1]
+    assert f"broadcast message={lost}\n" in str(result)
+    assert not result.statistics.stable_latencies
 
 
 def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
@@ -195,6 +230,35 @@ def test_early_end_passes_only_if_time_was_the_only_limit(
 ) -> None:
     result = run(Echo, runs=runs, time=3600, progress=interrupt_when(lambda now: now["runs"] == 2, error))
     assert (result.exit_code, result.runs) == (code, 2)
+    assert ("allowed only 2 runs" in str(result)) == (code == 0)
+
+
+def expire_after(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    numbers = count(1)
+
+    def execute_and_expire(*arguments: Any) -> Any:
+        if next(numbers) > executions:
+            monkeypatch.setattr(Budget, "is_expired", True)
+        return execute(*arguments)
+
+    monkeypatch.setattr(trial, "execute", execute_and_expire)
+
+
+@pytest.mark.parametrize("finished", [0, 1])
+def test_time_limit_says_how_far_a_run_got_and_needs_no_repetition(
+    finished: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    expire_after(finished, monkeypatch)
+    result = run(Echo)
+    assert (result.runs, result.repeated, result.stop) == (finished, 0, "time")
+    assert re.search(rf"run {finished}\b.* after [12]\.\d s of simulated time", str(result))
+
+
+@pytest.mark.parametrize("executions", [11, 99])
+def test_command_saves_the_undecided_run(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    expire_after(executions, monkeypatch)
+    data = json.loads(run_command("echo --max-messages 99 --runs 11 --json -", SometimesChatty).stdout)
+    assert (data["exit_code"], data["folder"]) == (3, f"echo-{data['undecided'][0]['seed']}")
 
 
 def test_no_time_for_any_run_is_undecided() -> None:
@@ -289,6 +353,7 @@ def test_failure_that_the_simulation_may_cause_is_undecided(
     result = run(program, allow_vacuous=True)
     assert result.failure
     assert (result.exit_code, text in str(result)) == (code, True)
+    assert str(result).count("tried to write") <= 1
 
 
 @pytest.mark.parametrize(
@@ -329,6 +394,7 @@ def test_folder_is_verified_replayed_and_never_overwritten() -> None:
     assert again.stderr == f"running: A=b {sys.executable} SendsOnce\n"
     fixed = dscheck("replay", folder, "--html", "page.html", "--into", "new", "--", sys.executable, "Gossip")
     assert (fixed.exit_code, "no longer fails; it differs" in fixed.stdout) == (3, True)
+    assert "simulate again" in fixed.stdout
     assert "does not fail; it repeated exactly" in dscheck("replay", "new").stdout
     assert "a new failure" in dscheck("replay", folder, "--", sys.executable, "Hangs").stdout
     assert dscheck("replay", folder, "--step").exit_code == 2

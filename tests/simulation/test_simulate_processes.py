@@ -16,6 +16,7 @@ import pytest
 from command import dscheck, popen
 from dscheck import simulate
 from dscheck.common.cluster import Cluster
+from dscheck.simulation.machines.launcher import read_files
 from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.search import trial
 from simulation.tickets import write_ticket_files
@@ -80,3 +81,30 @@ def test_program_that_cannot_start_shows_its_log() -> None:
     assert result.exit_code == 4
     assert "can't open file" in result.stderr
     assert "starts in an empty folder" in result.stderr
+    assert "build the program first" in result.stderr
+
+
+@pytest.mark.parametrize("real_time", [False, True])
+def test_only_the_nodes_own_regular_files_are_saved(arguments: list[str], real_time: bool) -> None:
+    script = """
+        mkdir db; echo a > db/history.jsonl; echo b > "$TMPDIR/log"; mkfifo pipe
+        ln -s "$1" link; ln -s "$(dirname "$1")" folder; exec "$0" -B "$1"
+    """
+    command = ["sh", "-c", script, *arguments[1:]]
+    options = {"nodes": 1, "runs": 1, "seconds": 0.1, "rate": 50, "init_timeout": 600, "reply_timeout": 600}
+    simulate(arguments[0], command, real_time=real_time, into="run", **options)
+    files = {str(path): path.read_bytes() for path in Path("run/n0").rglob("*") if not path.is_dir()}
+    assert files == {"run/n0/data/db/history.jsonl": b"a\n", "run/n0/tmp/log": b"b\n"}
+    assert dscheck("verify", "run").exit_code == 0
+
+
+def test_saved_files_are_bounded(tmp_path: Path) -> None:
+    for number in range(300):
+        (tmp_path / f"small{number}").touch()
+    assert len(read_files({"data": str(tmp_path)})) < 200
+    (large := tmp_path / "large").mkdir()
+    for number in range(6):
+        (large / str(number)).write_bytes(bytes(2**20) + b"end")
+    files = read_files({"data": str(large)})
+    assert files["data/0.tail"].endswith(b"end")
+    assert sum(map(len, files.values())) == 4 * 2**20

@@ -26,7 +26,7 @@ WAIT_LONGER: Final = "see the servers' logs; if the system needs more time, rais
 NO_FINAL_READ: Final = "the workload has no final read, so lost data may have gone unnoticed: define `finish`"
 _JSON_STRING: Final = rb'"(?:[^"\\]|\\.)*+"'
 _EVENT: Final = re.compile(
-    rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"f":(%s))?'
+    rb'\{"type":"(invoke|ok|fail)","time":\d+,"process":(%s|[^,}]++)(?:,"final":true)?(?:,"f":(%s))?'
     % (_JSON_STRING, _JSON_STRING)
 )
 """The start of a line that a `Recorder` writes; the rest may be a large value, and is not parsed."""

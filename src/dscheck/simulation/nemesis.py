@@ -36,8 +36,8 @@ class Nemesis:
         self.faults: list[Fault] = []
         self.unhealed = 0
         """The number of scheduled faults that have not ended."""
-        self.max_clock_lead = 0
-        """How far any clock was ahead. A timer on the wall clock may be that late after the healing."""
+        self.max_clock_offset = 0
+        """How far any clock was off. A timer on the wall clock may be that late after the healing."""
 
     def schedule(self, time: int, step: FaultStep) -> None:
         if step.kind in VIRTUAL_FAULTS and not self._events.is_virtual:
@@ -135,7 +135,7 @@ class Nemesis:
     def _skew_clock(self, step: FaultStep, fault: Fault, node: Node) -> _Heal:
         def shift(amount: int) -> None:
             node.machine.clock_offset += amount
-            self.max_clock_lead = max(self.max_clock_lead, node.machine.clock_offset)
+            self.max_clock_offset = max(self.max_clock_offset, abs(node.machine.clock_offset))
 
         def heal() -> None:
             node.clock_faults.remove(fault)

@@ -32,14 +32,14 @@ class Recovery:
 
     Args:
         numbers: Step numbers for further calls.
-        clock_lead: What each wait is extended by, for timers that were set while a clock was ahead.
+        clock_offset: What each wait is extended by, for timers that a change of a clock has delayed.
     """
 
-    def __init__(self, world: World, numbers: Iterator[int], *, had_faults: bool, clock_lead: int) -> None:
+    def __init__(self, world: World, numbers: Iterator[int], *, had_faults: bool, clock_offset: int) -> None:
         self._world, self._events, self._clients = world, world.events, world.clients
         self._numbers, self._had_faults = numbers, had_faults
-        self._timeout = world.settings.recovery_timeout + clock_lead
-        self._settle = world.settings.settle + clock_lead
+        self._timeout = world.settings.recovery_timeout + clock_offset
+        self._settle = world.settings.settle + clock_offset
         self._earlier_successes = self._count_successes()
         self._start = 0
         self._has_stale_reads = False

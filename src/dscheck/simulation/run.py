@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
 from hashlib import sha256
 from itertools import count
@@ -44,7 +44,8 @@ def execute(
         stack.callback(world.clients.close)
         execution = _Execution(world, plan)
         execution.run()
-    return execution.build_run()
+        files = {name: node.machine.read_files() for name, node in world.nodes.items()}
+    return execution.build_run(files)
 
 
 class _Execution:
@@ -82,7 +83,7 @@ class _Execution:
         while nemesis.unhealed:
             events.advance(SECOND, lambda: not nemesis.unhealed)
         recovery = Recovery(
-            world, count(free_number), had_faults=bool(nemesis.faults), clock_lead=nemesis.max_clock_lead
+            world, count(free_number), had_faults=bool(nemesis.faults), clock_offset=nemesis.max_clock_offset
         )
         events.advance(max(0, last_time - events.now))
 
@@ -90,7 +91,7 @@ class _Execution:
         self._recovery_account = recovery.run()
         events.raise_pending_failure()
 
-    def build_run(self) -> Run:
+    def build_run(self, files: Mapping[str, Mapping[str, bytes]]) -> Run:
         world, account = self._world, self._build_account() + self._recovery_account
         failure = self._cause if isinstance(self._cause, Failure) else None
         hints: dict[str, Any] = {"account": account.to_json()}
@@ -110,6 +111,7 @@ class _Execution:
             faults=self._nemesis.faults,
             step_descriptions=[self._describe(step) for step in self._plan.steps],
             log_chunks={name: list(node.log) for name, node in world.nodes.items()},
+            files=files,
             failure=failure,
             limit=self._cause if isinstance(self._cause, Limit) else None,
             outcomes={name: dict(counts) for name, counts in world.clients.outcomes.items()},

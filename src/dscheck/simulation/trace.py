@@ -81,6 +81,8 @@ class Run:
     """One for each step of the plan, without its time."""
     log_chunks: Mapping[str, Sequence[Chunk]]
     """The end of each node's standard error."""
+    files: Mapping[str, Mapping[str, bytes]]
+    """The files that each node left, by their relative paths."""
     failure: Failure | None
     limit: Limit | None
     outcomes: Mapping[str, Mapping[str, int]]

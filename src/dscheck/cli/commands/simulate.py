@@ -106,7 +106,7 @@ def simulate(
             result = simulate_program(workload, command, progress=on_progress, **options)
     except OptionError as error:
         raise click.UsageError(str(error)) from None
-    needs_logs = result.failure or not (result or result.stop)
+    needs_logs = not result and (result.failure or result.undecided or not result.stop)
     if needs_logs and options["into"] is None:
         result = save_run(result)
     show(result.lines(), err=_outputs.uses_stdout(files))

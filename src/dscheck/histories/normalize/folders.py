@@ -26,6 +26,7 @@ _COMPLETE_HISTORY_FILES: Final = ("history.edn", "history.jsonl")
 _TABLE_SUFFIXES: Final = (".csv", ".tsv")
 _RUN_FILE: Final = "run.json"
 """The metadata that `dscheck record` writes next to each history."""
+_SIMULATION_FILES: Final = ("history.jsonl", "messages.jsonl", "n0.log")
 _MAX_ACCIDENTAL_SCORE: Final = 20
 """A file that is not a history can score up to this."""
 _MAX_LISTED_FILES: Final = 3
@@ -103,8 +104,12 @@ def split_history_files(paths: Sequence[Path], score: Scorer) -> tuple[Sequence[
     The split is by suffix: recorders write `client0.debug` next to `client0.log`. If any file with a suffix
     has a known format, all files with that suffix belong to the history, even damaged ones. Jepsen stores a
     history in several formats, of which only the complete one is read. The other files of a `dscheck record`
-    run are dropped without a warning.
+    or `dscheck simulate` run are dropped without a warning.
     """
+    for folder in (path.parent for path in paths if path.name == "plan.json"):
+        is_simulation = all(folder / name in paths for name in _SIMULATION_FILES)
+        if is_simulation and all(folder in path.parents for path in paths):
+            return [folder / "history.jsonl"], []  # a node's own files may look like histories
     copies = _find_copies_by_key(paths)
     used, others = _split_run([path for path in paths if path not in copies], score)
     return used, [*others, *sorted(copies)]

@@ -21,7 +21,7 @@ from dscheck.simulation.diagram.events import (
     PhaseEvent,
     list_events,
 )
-from dscheck.simulation.diagram.selection import Gap, Row, select_rows
+from dscheck.simulation.diagram.selection import Gap, Row, is_echo, select_rows
 from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, SECOND
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.trace import Fate, Run
@@ -43,6 +43,11 @@ _FATES: Final[dict[Fate, tuple[str, str]]] = {
     "pending": ("waiting", "in flight at the end"),
 }
 """The end of a message's arrow, and the remark in its note."""
+_GAP_REMARKS: Final = {
+    "repeated": " as above",
+    "similar": " as above, with other values",
+    "start-up": " at start-up",
+}
 
 
 class _Note(NamedTuple):
@@ -83,7 +88,8 @@ class _Layout:
 
 def draw_sequence_diagram(run: Run, verification: Verification | None) -> str:
     """Return HTML for a page that has the style and tooltips of `consistency.reports`."""
-    rows = select_rows(list_events(run, verification))
+    events = list_events(run, verification)
+    rows = select_rows([event for event in events if not is_echo(event)], run.start_time)
     layout = _Layout(rows, run.settings.node_names)
     names = (render_lane_name(name, x) for name, x in layout.lanes.items())
     header = element(
@@ -107,16 +113,16 @@ def draw_sequence_diagram(run: Run, verification: Verification | None) -> str:
     )
     return (
         element("style", read_style(), asset(__package__, "drawing.css"))
-        + _render_legend(layout)
+        + _render_legend(layout, events)
         + element("div", header, diagram, class_="run")
     )
 
 
-def _render_legend(layout: _Layout) -> str:
+def _render_legend(layout: _Layout, events: Sequence[Event]) -> str:
     legend = "Time runs down, not to scale, and bands are faults. Point at a row, or tap it, for its details."
     if layout.first_witness:
         legend += ' <a href="#witness">The calls that show the violation</a> are highlighted.'
-    if omitted := [event for row in layout.rows if isinstance(row, Gap) for event in row.events]:
+    if omitted := set(events).difference(row for row in layout.rows if not isinstance(row, Gap)):
         legend += f" Left out: {_count_events(omitted)}. A saved run's folder has the messages and logs."
     return element("p", legend, class_="note")
 
@@ -225,7 +231,7 @@ def _describe_gap(gap: Gap) -> _Note:
     summary = f"… {_count_events(gap.events)}"
     if gap.reason == "distant":
         return _Note("omitted", f"{summary} left out for space")
-    summary += " as above" if gap.reason == "repeated" else " as above, with other values"
+    summary += _GAP_REMARKS[gap.reason]
     types = dict.fromkeys(event.type for event in gap.events if isinstance(event, MessageEvent))
     return _Note("omitted", f"{summary}: {join_first(list(types))}" if types else summary)
 

@@ -12,14 +12,16 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from heapq import nsmallest
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Final, Literal, NamedTuple
 
 from dscheck.simulation.diagram.events import Event, FaultEvent, LogEvent, MessageEvent, PhaseEvent
+from dscheck.simulation.envelopes import SETUP_CLIENT
 
 MAX_EVENTS: Final = 250
 _MAX_COMPARED: Final = 30_000
 """Limits the time spent on parsing messages."""
+_ECHO: Final = re.compile(r"[^{]{0,60}\b(Received|Sent|Sending):? \{.*\btype\b")
 _VALUE: Final = re.compile(r'\d+|"[^"]*"')
 
 
@@ -28,20 +30,27 @@ class Gap(NamedTuple):
 
     time: int
     events: Sequence[Event]
-    reason: Literal["repeated", "similar", "distant"]
+    reason: Literal["repeated", "similar", "distant", "start-up"]
 
 
 Row = Event | Gap
 
 
-def select_rows(events: Sequence[Event]) -> list[Row]:
-    """Return the events to show, and gaps that hold all others."""
+def is_echo(event: Event) -> bool:
+    """Return whether it is a log line in which a library for Maelstrom repeats a message."""
+    return isinstance(event, LogEvent) and bool(_ECHO.match(event.text))
+
+
+def select_rows(events: Sequence[Event], start_time: int) -> list[Row]:
+    """Return the events to show, and gaps that hold all others. `start_time` is the end of the start-up."""
+    start_up = list(takewhile(lambda event: event.time < start_time and _is_setup(event), events))
+    rows: list[Row] = [Gap(start_up[0].time, start_up, "start-up")] if start_up else []
+    events = events[len(start_up) :]
     candidates = _select_nearest(events, _MAX_COMPARED)
     repeats = _find_repeats(candidates)
     candidates = [event for event in candidates if event not in repeats]
     similar = repeats | _find_similar(candidates) if len(candidates) > MAX_EVENTS else repeats
     shown = set(_select_nearest([event for event in candidates if event not in similar], MAX_EVENTS))
-    rows: list[Row] = []
     for is_shown, group in groupby(events, key=lambda event: event in shown):
         stretch = list(group)
         if is_shown or len(stretch) == 1:  # a gap takes a row too
@@ -53,6 +62,10 @@ def select_rows(events: Sequence[Event]) -> list[Row]:
                 Gap(stretch[0].time, stretch, "similar" if similar.issuperset(stretch) else "distant")
             )
     return rows
+
+
+def _is_setup(event: Event) -> bool:
+    return isinstance(event, LogEvent) or (isinstance(event, MessageEvent) and event.client == SETUP_CLIENT)
 
 
 def _find_repeats(events: Sequence[Event]) -> set[Event]:

@@ -4,8 +4,9 @@ Forking it costs a tenth of starting an interpreter, and unlike dscheck's own pr
 runs as `python -I -S launcher.py ENGINE`, and loads nothing of dscheck but the engine.
 
 Its standard input is a Unix socket, over which it receives one connection per machine. The first message on
-a connection is the machine's configuration. Each further one is a method of `Supervisor` and its arguments.
-Each reply is an error message or None, and a result. Every process here ends when its socket is closed.
+a connection is the machine's configuration. Each further one is a method of `Supervisor` and its arguments,
+or `read_files`. Each reply is an error message or None, and a result. Every process here ends when its socket
+is closed.
 """
 
 from __future__ import annotations
@@ -15,14 +16,19 @@ import os
 import resource
 import socket
 import sys
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
+from itertools import islice
 from types import ModuleType
 from typing import Any, Final
 
 _WORKING_FOLDER: Final = "dscheck-node"
 _LENGTH_BYTES: Final = 4
+_MAX_ENTRIES: Final = 200
+_MAX_FILE_BYTES: Final = 1 << 20
+_MAX_TOTAL_BYTES: Final = 4 << 20
 
 
 class Connection:
@@ -44,6 +50,32 @@ class Connection:
         with self._stream, self._reader, suppress(OSError):
             self._stream.shutdown(socket.SHUT_WR)
             self._reader.read()
+
+
+def read_files(roots: Mapping[str, str], mounted: Collection[str] = ()) -> dict[str, bytes]:
+    """Return the first regular files below some named folders. Of a large file, NAME.tail is the end."""
+    files, bytes_left = {}, _MAX_TOTAL_BYTES
+    for name, path in islice(_walk(roots, mounted), _MAX_ENTRIES):
+        if bytes_left and os.path.isfile(path):
+            with suppress(OSError), open(path, "rb") as file:
+                limit = min(bytes_left, _MAX_FILE_BYTES)
+                start = file.seek(max(0, os.path.getsize(path) - limit))
+                files[f"{name}.tail" if start else name] = data = file.read(limit)
+                bytes_left -= len(data)
+    return files
+
+
+def _walk(roots: Mapping[str, str], mounted: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the name and path of each entry, breadth first, except for links and what is mounted."""
+    queue, skipped = deque(roots.items()), {*roots.values(), *mounted}
+    while queue:
+        name, path = queue.popleft()
+        if not os.path.islink(path):
+            yield name, path
+            with suppress(OSError):  # such as for a file
+                for child in sorted(os.listdir(path)):
+                    if f"{path}/{child}" not in skipped:
+                        queue.append((f"{name}/{child}", f"{path}/{child}"))
 
 
 def _launch_machines(engine: ModuleType) -> None:
@@ -98,11 +130,15 @@ def _supervise(
         os.mkdir(_WORKING_FOLDER)
         os.chdir(_WORKING_FOLDER)
         supervisor = engine.Supervisor(folders, is_isolated)
+        roots = {"data": os.getcwd(), "tmp": folders[0], **{path.lstrip("/"): path for path in folders[1:]}}
         connection.send((None, folders[0]))
         try:
             while True:
                 method, arguments = connection.receive()
-                connection.send((None, getattr(supervisor, method)(*arguments)))
+                if method == "read_files":
+                    connection.send((None, read_files(roots, visible)))
+                else:
+                    connection.send((None, getattr(supervisor, method)(*arguments)))
         finally:
             supervisor.kill()
     except (OSError, ValueError) as error:

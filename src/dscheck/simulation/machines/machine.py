@@ -87,6 +87,10 @@ class Machine(ABC):
         """Kill the program, and return each file to its last sync. Return how many files lost data."""
 
     @abstractmethod
+    def read_files(self) -> dict[str, bytes]:
+        """Kill the program, and return its files up to a limit. Its working directory is named `data`."""
+
+    @abstractmethod
     def close(self) -> None:
         """End all processes, and delete the files."""
 

@@ -15,6 +15,7 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording import supervisor
+from dscheck.simulation.machines.launcher import read_files
 from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
 from dscheck.simulation.machines.program import Program
 
@@ -133,6 +134,10 @@ class _RealTimeMachine(Machine):
 
     def lose_power(self) -> int:
         raise DscheckError("the fault power does not work in real time")
+
+    def read_files(self) -> dict[str, bytes]:
+        self.kill()
+        return read_files({name: os.path.join(self._folder.name, name) for name in ("data", "tmp")})
 
     def close(self) -> None:
         self.kill()

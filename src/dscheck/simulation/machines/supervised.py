@@ -159,6 +159,10 @@ class _SupervisedMachine(Machine):
         count: int = self._request("discard a node's unsynced data", ("lose_power", ()))
         return count
 
+    def read_files(self) -> dict[str, bytes]:
+        self.kill()
+        return dict(self._request("read a node's files", ("read_files", ())))
+
     def close(self) -> None:
         if not self.is_closed:
             self.is_closed = True

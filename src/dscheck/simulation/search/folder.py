@@ -1,10 +1,11 @@
-"""The folder of a simulated run: its plan, history, messages, logs and page."""
+"""The folder of a simulated run: its plan, history, messages, logs, nodes' files and page."""
 
 from __future__ import annotations
 
 import json
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
@@ -99,6 +100,11 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         file.writelines(map(_format_message, run.messages))
     for node, log in run.logs.items():
         (folder / f"{node}.log").write_bytes(log)
+    for node, files in run.files.items():
+        for name, data in files.items():
+            with suppress(OSError):  # this file system may not allow the name
+                (folder / node / name).parent.mkdir(parents=True, exist_ok=True)
+                (folder / node / name).write_bytes(data)
 
 
 def _format_message(message: Message) -> bytes:

@@ -58,6 +58,8 @@ class Replay(Simulation):
     def _list_next_steps(self) -> Iterator[Fact]:
         if self.folder or self._example.run.digest != self._saved.digest:
             yield from super()._list_next_steps()
+        if self._saved.anomalies and not self.failure:
+            yield Fact("next", "to confirm a fix, simulate again: one run leaves the verdict undecided")
 
 
 def replay_folder(
@@ -91,7 +93,7 @@ def replay_folder(
         trial = runner.attempt(saved.plan, budget)
     if trial.run.digest != saved.digest:
         require_start(trial.run)
-    tally.add(Summary.of(trial))
+    tally.add(Summary.of(trial, factory))
     tally.undecided.clear()  # the sentence has the reason
     result = Replay(**vars(build_result(runner, tally, trial, budget.elapsed())), _saved=saved)
     if not result.failure:  # a shrunk plan is not meant to cover every function and fault

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -36,7 +35,15 @@ from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
-from dscheck.simulation.search.trial import CHECK_SECONDS, Runner, Setup, Trial, list_witness_rows, quote_log
+from dscheck.simulation.search.trial import (
+    CHECK_SECONDS,
+    Runner,
+    Setup,
+    Trial,
+    list_witness_rows,
+    list_witness_times,
+    quote_log,
+)
 from dscheck.simulation.trace import Run
 
 _SHOWN_STEPS: Final = 20
@@ -167,10 +174,10 @@ class Simulation(Outcome):
         return Report(self.sentence(), self.verdict, blocks)
 
     def _explain_failure(self) -> Iterator[Block]:
-        if self.failure is None:
+        if self.failure is None or self._example is None:
             return
         run = self.failure.run
-        yield _tabulate_steps(run)
+        yield _tabulate_steps(self._example)
         if run.failure:
             yield Paragraph(run.failure.text, "bad")
             yield Preformatted([Line("note", f"  {line}") for line in quote_log(run, run.failure.node)])
@@ -197,7 +204,8 @@ class Simulation(Outcome):
         else:
             yield from (Fact(title, text, "warning") for title, text in self.account.doubt_rows())
         if not self.account.strict:  # otherwise the warnings are among the doubts
-            yield from map(Fact.warning, self.account.warnings)
+            reasons = {doubt.reason for doubt in self.account.doubts}
+            yield from (Fact.warning(text) for text in self.account.warnings if text not in reasons)
 
     def _list_faults(self) -> Iterator[Fact]:
         if self.failure is None:
@@ -221,6 +229,8 @@ class Simulation(Outcome):
             yield Fact(
                 "saved", f"run {self._example.run.plan.seed} with its logs; see {self.folder / 'page.html'}"
             )
+            if nodes := [node for node, files in self._example.run.files.items() if files]:
+                yield Fact("files", join_first([str(self.folder / node) for node in nodes]))
             yield Fact("replay", f"dscheck replay {shlex.quote(str(self.folder))}")
         elif self._example and not self and not self.stop:
             yield Fact(
@@ -298,17 +308,22 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
     )
 
 
-def _tabulate_steps(run: Run) -> Table:
-    """Return the first calls and faults, with times on the clock of the history and the diagram."""
-    rows, counts = [], Counter[type]()
+def _tabulate_steps(trial: Trial) -> Table:
+    """Return the steps nearest to the witness, or else to the end, with times on the history's clock."""
+    run, rows = trial.run, []
+    end = run.simulated_time - run.start_time
+    anchors = list_witness_times(trial) or {end}
+    reached = [step for step in run.plan.steps if run.start_time and step.time <= end]
+    reached.sort(key=lambda step: min(abs(step.time - anchor) for anchor in anchors))
+    faults = [step for step in reached if isinstance(step, FaultStep)]
+    calls = [step for step in reached if not isinstance(step, FaultStep)]
+    shown = {*faults[:_SHOWN_STEPS], *calls[:_SHOWN_STEPS]}
     for step, description in zip(run.plan.steps, run.step_descriptions, strict=True):
-        counts[type(step)] += 1
-        was_reached = run.start_time and run.start_time + step.time <= run.simulated_time
-        if was_reached and counts[type(step)] <= _SHOWN_STEPS:
+        if step in shown:
             cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
             rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
     if hidden := len(run.plan.steps) - len(rows):
-        rows.append(Row(["", f"and {plural(hidden, 'more step')}"], "note"))
+        rows.append(Row(["", f"and {plural(hidden, 'other step')}"], "note"))
     if run.faults and run.recovery_time < run.simulated_time:
         rows.append(
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")

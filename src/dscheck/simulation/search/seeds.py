@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import takewhile
@@ -16,7 +16,7 @@ from dscheck.common.limits import Budget, LimitReached
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.search.affinity import list_cores, pin
 from dscheck.simulation.search.tally import Summary, Tally
-from dscheck.simulation.search.trial import Runner
+from dscheck.simulation.search.trial import RunCutOff, Runner
 
 Summaries = Generator[Summary, None, None]
 """One for each seed, in any order."""
@@ -30,15 +30,20 @@ def run_seed(runner: Runner, budget: Budget, first_seed: int, seed: int) -> Summ
     try:
         trial = runner.attempt(plan, budget)
         if runner.host.is_virtual and not trial.has_failed and (seed - first_seed) % _REPEAT_INTERVAL == 0:
-            again = runner.attempt(plan, budget)
-            repeats = again.run.digest == trial.run.digest
-            trial = again if again.has_failed else trial
+            with suppress(RunCutOff):  # the first run still counts
+                again = runner.attempt(plan, budget)
+                repeats = again.run.digest == trial.run.digest
+                trial = again if again.has_failed else trial
+    except RunCutOff as cut:
+        return Summary(seed=seed, status="unfinished", simulated_time=cut.simulated_time)
     except LimitReached:
         return Summary(seed=seed, status="unfinished")
     except DscheckError as error:  # an earlier seed may yet fail
         return Summary(seed=seed, status="error", doubt=Doubt(str(error)))
     needs_run = seed == first_seed or trial.status in ("failed", "undecided")
-    return replace(Summary.of(trial), repeats=repeats, run=trial.run if needs_run else None)
+    return replace(
+        Summary.of(trial, runner.setup.workload), repeats=repeats, run=trial.run if needs_run else None
+    )
 
 
 def run_locally(
@@ -72,6 +77,8 @@ def search_seeds(
             for summary in summaries:
                 if summary.status != "unfinished":
                     waiting[summary.seed] = summary
+                elif summary.simulated_time:
+                    tally.unfinished[summary.seed] = summary.simulated_time
                 if summary.ends_search:
                     needs_more = False
                 while (seed := seeds.start + tally.total) in waiting:

@@ -10,11 +10,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-import numpy as np
-
 from dscheck.common.limits import Budget
 from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, CallStep, FaultStep, Plan, Step
-from dscheck.simulation.search.trial import Trial, list_witness_rows
+from dscheck.simulation.search.trial import Trial, list_witness_times
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
 
@@ -118,7 +116,7 @@ class Shrinker:
     def _truncate(self) -> None:
         """Find a short prefix that fails: up to where the failure shows, and then by a rough bisection."""
         run = self.best.run
-        end = max(_list_witness_times(self.best), default=run.simulated_time - run.start_time)
+        end = max(list_witness_times(self.best), default=run.simulated_time - run.start_time)
         self._try(step for step in self._steps if step.time <= end)
         passing = -1
         while passing + 1 < len(self._steps) - len(self._steps) // 4:
@@ -129,7 +127,7 @@ class Shrinker:
     def _keep_witness(self) -> None:
         """Try to keep only the calls of the checker's witness, or else those on its keys."""
         for whole_keys in (False, True):
-            if times := _list_witness_times(self.best, whole_keys=whole_keys):
+            if times := list_witness_times(self.best, whole_keys=whole_keys):
                 self._try(step for step in self._steps if isinstance(step, FaultStep) or step.time in times)
 
     def _list_kinds(self) -> list[str]:
@@ -157,21 +155,6 @@ class Shrinker:
             before, after = self._steps[:index], self._steps[index + 1 :]
             while any(self._try((*before, step, *after)) for step in _list_simpler(self._steps[index])):
                 pass
-
-
-def _list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
-    """Return when the operations of the first witness began, on the plan's clock.
-
-    The time of a client's previous operation counts too if it ended just then: a step may make several.
-    """
-    if (verification := trial.check.verification) is None:
-        return set()
-    history, rows = verification.history, list_witness_rows(verification)
-    if not rows or history.invoke_time is None or history.return_time is None:
-        return set()
-    times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]
-    earlier = history.invoke_time[np.isin(history.return_time, times)]
-    return {int(time) - trial.run.start_time for time in (*times, *earlier)}
 
 
 def _list_simpler(step: Step) -> Iterator[FaultStep]:

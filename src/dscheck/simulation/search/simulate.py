@@ -8,10 +8,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 from dscheck.common.account import Account
 from dscheck.common.cluster import Cluster, connected
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Progress, enforce_limits
 from dscheck.common.option_names import format_option
@@ -39,6 +41,8 @@ from dscheck.simulation.search.trial import (
 )
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
+
+_FEW_RUNS: Final = 10
 
 
 @interruptible
@@ -211,7 +215,8 @@ class _Search:
             example = self._check_again(tally.example)
         result = replace(build_result(self._runner, tally, example, self._budget.elapsed()), stop=self._stop)
         if result.failure is None:
-            return replace(result, account=result.account + Account(strict=self._request.strict))
+            remarks = Account(warnings=tuple(self._warn_of_few_runs()), strict=self._request.strict)
+            return replace(result, account=result.account + remarks)
         if shrinker is None:
             return result
         failure = replace(
@@ -226,6 +231,15 @@ class _Search:
             failure=failure,
             account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
         )
+
+    def _warn_of_few_runs(self) -> Iterator[str]:
+        request, total = self._request, self._tally.total
+        if request.time and request.runs is None and not self._stop and total < _FEW_RUNS:
+            hint = " (a node that polls instead of waiting makes runs slow)"
+            yield (
+                f"the time limit allowed only {plural(total, 'run')}, which is a small sample: "
+                f"raise {format_option('time')}{hint if self._runner.host.is_virtual else ''}"
+            )
 
     def _list_warnings(self, shrinker: Shrinker) -> Iterator[str]:
         if shrinker.has_differed:

@@ -4,17 +4,21 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import Any, Final
 
+import numpy as np
+
 from dscheck.common.account import Exercise
 from dscheck.common.report.tree import Fact
-from dscheck.histories.history import OK
+from dscheck.histories.history import OK, History
+from dscheck.histories.values import NIL
 from dscheck.simulation.plan import MILLISECOND
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.workloads import WorkloadFactory
 
 _QUANTILES: Final = {"median": 0.5, "p95": 0.95, "p99": 0.99, "max": 1.0}
 
@@ -25,16 +29,20 @@ class Statistics:
     """All calls, including the final reads."""
     outcomes: defaultdict[str, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
+    mismatches: int = 0
+    """The `ok` calls of `cas` that found another value."""
     injected: Counter[str] = field(default_factory=Counter)
     """The faults by the names that the user chose. A kind includes its variants."""
     struck: Counter[str] = field(default_factory=Counter)
     messages: Counter[str] = field(default_factory=lambda: Counter(all=0, servers=0))
     """`all` that were sent, and those between `servers`, which include the services as in Maelstrom."""
-    latencies: Counter[float] = field(default_factory=Counter)
+    reply_latencies: Counter[float] = field(default_factory=Counter)
     """Of the successful calls, in milliseconds with three significant digits."""
+    stable_latencies: Counter[float] = field(default_factory=Counter)
+    """Likewise, of the elements of `broadcast` and `g-set`."""
 
     @classmethod
-    def measure(cls, trial: Trial) -> Statistics:
+    def measure(cls, trial: Trial, workload: WorkloadFactory) -> Statistics:
         run, counts = trial.run, cls()
         counts.outcomes.update({name: Counter(parts) for name, parts in run.outcomes.items()})
         for fault in run.faults:
@@ -48,22 +56,33 @@ class Statistics:
         history = None if trial.check.verification is None else trial.check.verification.history
         if history is not None and history.invoke_time is not None and history.return_time is not None:
             counts.operations = len(history)
-            latencies = (history.return_time - history.invoke_time)[history.outcome == OK] / MILLISECOND
-            counts.latencies.update(float(f"{latency:.3g}") for latency in latencies.tolist())
+            latencies = (history.return_time - history.invoke_time)[history.outcome == OK]
+            counts.reply_latencies = _count_milliseconds(latencies.tolist())
+            if workload.source == "lin-kv":
+                results = map(history.values.value, history.result[history.calls("cas")].tolist())
+                counts.mismatches = sum(result is False for result in results)
+            elif workload.source in ("broadcast", "g-set") and not trial.has_failed:
+                starts, ends = history.invoke_time.tolist(), history.return_time.tolist()
+                counts.stable_latencies = _count_milliseconds(
+                    _measure_stable_latencies(history, starts, ends)
+                )
         return counts
 
     def update(self, other: Statistics) -> None:
         self.operations += other.operations
+        self.mismatches += other.mismatches
         for name, parts in other.outcomes.items():
             self.outcomes[name].update(parts)
         self.injected.update(other.injected)
         self.struck.update(other.struck)
         self.messages.update(other.messages)
-        self.latencies.update(other.latencies)
+        self.reply_latencies.update(other.reply_latencies)
+        self.stable_latencies.update(other.stable_latencies)
 
     def list_exercises(self) -> Iterator[Exercise]:
         for name, parts in sorted(self.outcomes.items()):
-            yield Exercise(f"{name} call", parts.total(), dict(+parts))
+            moved = self.mismatches if name == "cas" else 0
+            yield Exercise(f"{name} call", parts.total(), dict(parts + Counter(ok=-moved, mismatched=moved)))
         for name, count in sorted(self.injected.items()):
             yield Exercise(f"{name} fault", count, {"struck": self.struck[name]})
 
@@ -72,19 +91,57 @@ class Statistics:
             counts = {"in all": self.messages["all"], "between servers": self.messages["servers"]}
             parts = (f"{n:,} {name}, {n / self.operations:.2f} per operation" for name, n in counts.items())
             yield Fact("messages", "; ".join(parts), "note")
-        if quantiles := self._find_quantiles():
-            yield Fact("latency", ", ".join(f"{name} {ms:,g} ms" for name, ms in quantiles.items()), "note")
+        for kind, latencies in (("reply", self.reply_latencies), ("stable", self.stable_latencies)):
+            if quantiles := _find_quantiles(latencies):
+                parts = (f"{name} {ms:,g} ms" for name, ms in quantiles.items())
+                yield Fact(f"{kind} latency", ", ".join(parts), "note")
 
     def to_json(self) -> dict[str, Any]:
         messages = {
             name: {"count": count, "per_operation": count / self.operations if self.operations else None}
             for name, count in self.messages.items()
         }
-        return {"operations": self.operations, "messages": messages, "latency_ms": self._find_quantiles()}
+        return {
+            "operations": self.operations,
+            "messages": messages,
+            "reply_latency_ms": _find_quantiles(self.reply_latencies),
+            "stable_latency_ms": _find_quantiles(self.stable_latencies),
+        }
 
-    def _find_quantiles(self) -> dict[str, float]:
-        values = sorted(self.latencies)
-        ranks = list(accumulate(self.latencies[value] for value in values))
-        if not ranks:
-            return {}
-        return {name: values[bisect_left(ranks, share * ranks[-1])] for name, share in _QUANTILES.items()}
+
+def _count_milliseconds(durations: Iterable[int]) -> Counter[float]:
+    return Counter(float(f"{duration / MILLISECOND:.3g}") for duration in durations)
+
+
+def _find_quantiles(counts: Counter[float]) -> dict[str, float]:
+    values = sorted(counts)
+    ranks = list(accumulate(counts[value] for value in values))
+    if not ranks:
+        return {}
+    return {name: values[bisect_left(ranks, share * ranks[-1])] for name, share in _QUANTILES.items()}
+
+
+def _measure_stable_latencies(history: History, starts: list[int], ends: list[int]) -> Iterator[int]:
+    """Yield, for each element of a set's last read, how long after it was known a read still lacked it.
+
+    An element is known once its add or a read of it has returned. A read counts at its start, as in Jepsen.
+    """
+    known: dict[int, int] = {}
+    reads: list[int] = []
+
+    def get_elements(read: int) -> set[int]:
+        return set(history.values.item_codes(int(history.result[read])))
+
+    for row in sorted(np.flatnonzero(history.outcome == OK).tolist(), key=ends.__getitem__):
+        if history.argument[row] == NIL:
+            reads.append(row)
+            known.update(dict.fromkeys(get_elements(row).difference(known), ends[row]))
+        else:
+            known.setdefault(int(history.argument[row]), ends[row])
+    reads.sort(key=starts.__getitem__, reverse=True)
+    stable = get_elements(reads[0]) if reads else set()
+    for read in reads:
+        absent = stable - get_elements(read)
+        yield from (max(0, starts[read] - known[element]) for element in absent)
+        stable -= absent
+    yield from (0 for _ in stable)

@@ -7,15 +7,15 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
-from dscheck.common.formatting import join_first, plural
+from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
 from dscheck.recording.accounting import NO_FINAL_READ
 from dscheck.simulation.machines.machine import Caveats
-from dscheck.simulation.plan import get_fault_kind
+from dscheck.simulation.plan import SECOND, get_fault_kind
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
 from dscheck.simulation.trace import Run
-from dscheck.simulation.workloads import WORKLOADS
+from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,14 +41,14 @@ class Summary:
         return self.status in ("failed", "error", "unfinished")
 
     @classmethod
-    def of(cls, trial: Trial) -> Summary:
+    def of(cls, trial: Trial, workload: WorkloadFactory) -> Summary:
         verification = trial.check.verification
         account = trial.run.account if verification is None else verification.account
         return cls(
             seed=trial.run.plan.seed,
             status=trial.status,
             doubt=trial.doubt,
-            statistics=Statistics.measure(trial),
+            statistics=Statistics.measure(trial, workload),
             caveats=trial.run.caveats,
             remarks=Account(assumptions=account.assumptions, warnings=account.warnings),
             simulated_time=trial.run.simulated_time,
@@ -64,6 +64,8 @@ class Tally:
         self.total = self.passed = self.repeated = self.simulated_time = 0
         self.vacuous: dict[int, Doubt] = {}
         self.undecided: dict[int, Doubt] = {}
+        self.unfinished: dict[int, int] = {}
+        """The simulated time of each run that the time limit ended."""
         self.differing: list[int] = []
         self.caveats = Caveats()
         self.has_failure = False
@@ -118,6 +120,11 @@ class Tally:
         )
 
     def _list_omissions(self) -> Iterator[Omission]:
+        if self.unfinished and not self.has_failure:
+            seed, time = min(self.unfinished.items())
+            count, progress = len(self.unfinished), format_duration(time / SECOND)
+            reason = f"the time limit ended run {seed} after {progress} of simulated time"
+            yield Omission(plural(count, "unfinished run"), count, reason, ignored=True)
         if self.vacuous and self.passed and not self._allow_vacuous:
             seed, doubt = next(iter(self.vacuous.items()))
             count = len(self.vacuous)
@@ -141,7 +148,10 @@ class Tally:
                 if self._uncounted.struck[name]:
                     yield Doubt(f"no run passed in which the fault {name} took effect", "see the nodes' logs")
                 elif self._counted.injected[name]:
-                    remedy = "leave it out if the nodes exchange no messages, or else make more runs"
+                    remedy = (
+                        "make more runs, or leave it out if the nodes send each other nothing "
+                        "(faults spare the messages of clients and services)"
+                    )
                     yield Doubt(f"the fault {name} never took effect", remedy)
                 else:
                     yield Doubt(f"the fault {name} was never injected", f"raise {format_option('runs')}")

@@ -9,6 +9,8 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import Final, Literal
 
+import numpy as np
+
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first, shorten
@@ -89,6 +91,14 @@ class Trial:
         return (*self.run.recovery_doubts, *self.run.account.doubts, Doubt(self.check.reason))[0]
 
 
+class RunCutOff(LimitReached):
+    """The time of the whole simulation ended during a run or its check."""
+
+    def __init__(self, simulated_time: int) -> None:
+        super().__init__("time")
+        self.simulated_time = simulated_time
+
+
 @dataclass(frozen=True)
 class Runner:
     setup: Setup
@@ -97,13 +107,13 @@ class Runner:
     """Why the host is not virtual; empty if it is."""
 
     def attempt(self, plan: Plan, budget: Budget) -> Trial:
-        """Execute and check a plan. Raises LimitReached if the time runs out before a failure shows."""
+        """Execute and check a plan. Raises RunCutOff if the time runs out before a failure shows."""
         left, limit = budget.seconds_left, self.setup.run_seconds
         deadline = monotonic() + (limit if left is None else min(left, limit))
         run = execute(self.host, self.setup.workload, self.setup.settings, plan, deadline)
         trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
         if budget.is_expired and not trial.has_failed:
-            raise LimitReached("time")
+            raise RunCutOff(run.simulated_time)
         return trial
 
     def check(self, run: Run, seconds: float | None) -> Trial:
@@ -182,6 +192,7 @@ def require_start(run: Run) -> None:
             *quote_log(run, failure.node),
             "Each node starts in an empty folder, with its own /tmp and few environment variables. "
             f"Name files by their paths, and set variables with {format_option('env')}.",
+            "Instead of `go run`, `cargo run` or the like, build the program first, and name the result.",
         )
 
 
@@ -189,6 +200,21 @@ def list_witness_rows(verification: Verification) -> list[int]:
     """Return the operations that show the first anomaly."""
     anomalies = [anomaly for result in verification.level_results for anomaly in result.anomalies]
     return list(anomalies[0].witness.operations) if anomalies else []
+
+
+def list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
+    """Return when the operations of the first witness began, on the plan's clock.
+
+    The time of a client's previous operation counts too if it ended just then: a step may make several.
+    """
+    if (verification := trial.check.verification) is None:
+        return set()
+    history, rows = verification.history, list_witness_rows(verification)
+    if not rows or history.invoke_time is None or history.return_time is None:
+        return set()
+    times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]
+    earlier = history.invoke_time[np.isin(history.return_time, times)]
+    return {int(time) - trial.run.start_time for time in (*times, *earlier)}
 
 
 def quote_log(run: Run, node: str) -> list[str]:
