@@ -16,6 +16,9 @@ from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
+from dscheck.simulation.plan import CallStep, FaultStep, Plan, Settings
+from dscheck.simulation.run import execute
+from dscheck.simulation.workloads import find_workload
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 
@@ -232,6 +235,26 @@ def test_a_kill_can_come_between_a_truncation_and_the_write(boot):
     machine.stops_at_file_change = False
     machine.start(2)
     assert finish(machine) == "[]"
+
+
+COUNTER = """
+import json, pathlib, sys
+for message in map(json.loads, sys.stdin):
+    request, file = message["body"], pathlib.Path("count")
+    count = int(file.read_text()) if file.exists() else 0
+    file.write_text(str(count + 1))
+    body = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"], "id": count}
+    print(json.dumps({"src": "n0", "dest": message["src"], "body": body}), flush=True)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("trigger", "is_corrupted"), [("write", True), ("reply", False)])
+def test_a_planned_kill_waits_for_a_change_of_a_file(trigger, is_corrupted):
+    plan = Plan(0, (FaultStep(SECOND, "kill", SECOND, ("n0",), trigger), CallStep(SECOND, "n0", 0)))
+    with closing(SupervisedHost(Program.resolve([sys.executable, "-ISc", COUNTER]))) as host:
+        run = execute(host, find_workload("unique-ids"), Settings(nodes=1), plan)
+    assert (b"ValueError" in run.logs["n0"]) == is_corrupted
 
 
 def test_unknown_calls_are_listed(boot):
