@@ -126,7 +126,7 @@ def check_run(
         doubt = Doubt(f"{_NOTHING_TESTED}: {reason}", "simulate for longer, or at a higher rate")
         verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
     if verification.verdict is Verdict.HOLDS:
-        return RunCheck(Verdict.HOLDS, _format_phrase(verification), verification)
+        return RunCheck(verification.verdict, _format_phrase(verification), verification)
     return _build_undecided(run, verification, _explain_undecided(verification))
 
 
