@@ -324,6 +324,12 @@ def test_a_write_outside_the_nodes_folders_is_listed(boot, tmp_path, isolate):
     assert (tmp_path / "state").exists() != isolate
 
 
+def test_a_refused_write_to_a_cache_folder_is_listed(boot, tmp_path):
+    machine = boot(["mkdir", f"{tmp_path}/.cache"], isolate=True)
+    assert machine.run(0, SECOND).exit_status == 1
+    assert machine.caveats.outside_files == {f"{tmp_path}/.cache"}
+
+
 def test_isolated_machines_share_no_temporary_folder(boot):
     command = ["sh", "-c", "cd $TMPDIR; echo a >> shared-by-nodes; cat shared-by-nodes"]
     assert [finish(boot(command, isolate=True)) for _ in range(2)] == ["a", "a"]

@@ -97,9 +97,7 @@ impl Supervisor {
         let name = path.to_string_lossy();
         // Python's bytecode cache and the JVM's counters hold none of the program's state.
         let is_cache = ["__pycache__", "hsperfdata_"].iter().any(|part| name.contains(part));
-        // A program should work without ~/.cache, but what it can write there reaches the next run.
-        let is_refused_cache = self.is_isolated && path.iter().any(|part| part == ".cache");
-        if !(path.starts_with("/proc") || is_cache || is_refused_cache) {
+        if !(path.starts_with("/proc") || is_cache) {
             self.caveats.outside_files.insert(name.into_owned());
         }
     }
