@@ -28,10 +28,11 @@ def require_tool(tool: str) -> None:
         pytest.skip(f"{tool} is not installed (set DSCHECK_REQUIRE_SYSTEMS=1 to fail instead)")
 
 
-@pytest.fixture(scope="module")
-def node(needs_supervisor: None, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    require_tool("go")
-    return section.build_node(tmp_path_factory.mktemp("twins"))
+@pytest.fixture
+def node(bug: str, needs_supervisor: None, tmp_path: Path) -> section.Node:
+    if BUGS[bug].language == "Go":
+        require_tool("go")
+    return section.build_node(BUGS[bug].language, tmp_path)
 
 
 @pytest.fixture(scope="module")
@@ -51,9 +52,11 @@ def test_runs_under_faults_repeat_and_pass(language: str, tmp_path: Path) -> Non
     assert result.simulated_seconds > 12
 
 
-def test_the_listed_bugs_are_those_of_the_programs() -> None:
-    source = "".join(path.read_text() for path in ROOT.glob("benchmarks/detection/simulate/node/*.go"))
-    assert set(re.findall(r'bug [!=]= "(\w+)"', source)) == set(BUGS)
+@pytest.mark.parametrize(("language", "files"), [("Go", "node/*.go"), ("Python", "python_node/*.py")])
+def test_the_listed_bugs_are_those_of_the_programs(language: str, files: str) -> None:
+    source = "".join(path.read_text() for path in ROOT.glob(f"benchmarks/detection/simulate/{files}"))
+    listed = {bug for bug, setup in BUGS.items() if setup.language == language}
+    assert set(re.findall(r'bug [!=]= "(\w+)"', source)) == listed
 
 
 def test_the_bugs_cover_all_workloads_and_faults() -> None:
@@ -62,8 +65,8 @@ def test_the_bugs_cover_all_workloads_and_faults() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", ["no_fsync", "lost_update"])
-def test_only_the_twin_with_the_bug_fails(bug: str, node: Path, dscheck: CommandLine) -> None:
+@pytest.mark.parametrize("bug", ["no_fsync", "lost_update", "no_read_locks"])
+def test_only_the_twin_with_the_bug_fails(bug: str, node: section.Node, dscheck: CommandLine) -> None:
     """These bugs show in so many runs that the test does not depend on the seeds, or on Go's version."""
     buggy, correct = section.simulate_pair(dscheck, node, bug, 0, quick=True)
     assert buggy.trial.outcome is Outcome.FOUND, buggy.trial.reply.output

@@ -1,9 +1,9 @@
-"""The bugs that `node/` can switch on, each with a setup in which it can show."""
+"""The bugs that `node/` and `python_node/` can switch on, each with a setup in which it can show."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Literal
 
 
 @dataclass(frozen=True)
@@ -12,6 +12,7 @@ class Setup:
     workload: str
     faults: tuple[str, ...] = ()
     nodes: int = 3
+    language: Literal["Go", "Python"] = "Go"
 
 
 BUGS: Final = {
@@ -48,4 +49,24 @@ BUGS: Final = {
     "rename_without_fsync": Setup("block-ids", "unique-ids", ("power",)),
     "overwrite_in_place": Setup("block-ids", "unique-ids", ("kill",)),
     "interleaved_output": Setup("echo", "echo"),
+    # caspaxos.py
+    "read_skips_accept": Setup("caspaxos", "lin-kv", ("drop", "partition"), language="Python"),
+    "accept_keeps_old_promise": Setup("caspaxos", "lin-kv", ("delay", "drop"), language="Python"),
+    "promise_not_persisted": Setup("caspaxos", "lin-kv", ("kill", "delay"), language="Python"),
+    # two_phase_commit.py
+    "no_read_locks": Setup("two-phase-commit", "txn-list-append", language="Python"),
+    "locks_not_restored": Setup("two-phase-commit", "txn-list-append", ("kill",), language="Python"),
+    "presumes_abort_while_voting": Setup(
+        "two-phase-commit", "txn-list-append", ("delay",), language="Python"
+    ),
+    # primary_backup.py
+    "failed_view_change_ignored": Setup("primary-backup", "lin-kv", ("pause",), language="Python"),
+    "joins_before_catch_up": Setup("primary-backup", "lin-kv", ("partition", "kill"), language="Python"),
+    "keeps_divergent_state": Setup("primary-backup", "lin-kv", ("partition", "kill"), language="Python"),
+    # log_store.py
+    "replays_compacted_records": Setup("log-store", "txn-list-append", ("kill",), nodes=1, language="Python"),
+    "sequence_from_log_only": Setup("log-store", "txn-list-append", ("kill",), nodes=1, language="Python"),
+    "recovered_log_not_synced": Setup(
+        "log-store", "txn-list-append", ("kill", "power"), nodes=1, language="Python"
+    ),
 }

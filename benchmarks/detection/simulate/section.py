@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import shutil
+import sys
+from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -42,24 +44,33 @@ class Pair(NamedTuple):
     correct: Search
 
 
-def build_node(folder: Path) -> Path:
+class Node(NamedTuple):
+    command: tuple[str, ...]
+    folder: Path
+    """Where its runs are saved."""
+
+
+def build_node(language: str, folder: Path) -> Node:
+    folder = folder.resolve()
+    if language == "Python":
+        return Node((sys.executable, str(Path(__file__).with_name("python_node") / "main.py")), folder)
     if not shutil.which("go"):
         raise BenchmarkError("the node programs need Go 1.19 or later, but go is not on the PATH")
-    node = folder.resolve() / "node"
-    call(["go", "build", "-buildvcs=false", "-o", str(node)], Path(__file__).with_name("node"))
-    return node
+    binary = str(folder / "node")
+    call(["go", "build", "-buildvcs=false", "-o", binary], Path(__file__).with_name("node"))
+    return Node((binary,), folder)
 
 
 @dataclass(frozen=True)
 class Twin:
     dscheck: CommandLine
-    node: Path
+    node: Node
     bug: str
     buggy: bool
 
     def simulate(self, seed: int, *limit: str) -> Search:
         setup = BUGS[self.bug]
-        folder = self.node.with_name(f"{self.bug}-{'buggy' if self.buggy else 'correct'}")
+        folder = self.node.folder / f"{self.bug}-{'buggy' if self.buggy else 'correct'}"
         result_file = folder.with_suffix(".json")
         shutil.rmtree(folder, ignore_errors=True)
         result_file.unlink(missing_ok=True)
@@ -72,7 +83,7 @@ class Twin:
             f"--into={folder}",
             f"--json={result_file}",
         ]
-        arguments += ["--", str(self.node), *(["-bug", self.bug] if self.buggy else []), setup.program]
+        arguments += ["--", *self.node.command, *(["-bug", self.bug] if self.buggy else []), setup.program]
 
         start = read_cpu_seconds()
         trial = Trial(self.buggy, self.dscheck.run_in_new_process(*arguments))
@@ -97,7 +108,7 @@ class Twin:
         return total
 
 
-def simulate_pair(dscheck: CommandLine, node: Path, bug: str, seed: int, *, quick: bool) -> Pair:
+def simulate_pair(dscheck: CommandLine, node: Node, bug: str, seed: int, *, quick: bool) -> Pair:
     """Each bug has its own seeds, because some share their correct twin."""
     first = (seed * len(NAMES) + NAMES.index(bug)) * _SEEDS_PER_BUG
     buggy, correct = Twin(dscheck, node, bug, buggy=True), Twin(dscheck, node, bug, buggy=False)
@@ -119,16 +130,22 @@ def _format_pairs(pairs: Mapping[str, Pair]) -> str:
 
 
 def measure(request: Request) -> Report:
-    node = build_node(request.folder)
+    languages = sorted({BUGS[bug].language for bug in request.names})
+    nodes = {language: build_node(language, request.folder) for language in languages}
+    rows: defaultdict[str, list[Trial]] = defaultdict(list)
     pairs, before, trials = {}, [], []
     for bug in request.names:
+        language = BUGS[bug].language
+        node = nodes[language]
         if request.baseline:
             pair = simulate_pair(request.baseline, node, bug, request.seed, quick=request.quick)
             before += [search.trial for search in pair]
+            rows[f"{language} programs, baseline"] += [search.trial for search in pair]
         pairs[bug] = simulate_pair(request.dscheck, node, bug, request.seed, quick=request.quick)
         for search in pairs[bug]:
             trials.append(search.trial)
+            rows[f"{language} programs"].append(search.trial)
             request.on_trial(search.trial)
-    counts = format_counts({"baseline": before, "node programs": trials})
+    counts = format_counts(rows)
     regressions = find_regressions(before, trials) if before else []
     return Report(f"{counts}\n\n{_format_pairs(pairs)}", trials, regressions)
