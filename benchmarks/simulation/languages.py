@@ -56,14 +56,16 @@ def build_node(language: str, folder: Path) -> list[str]:
 
 
 def run_twice(command: Sequence[str], seeds: Sequence[int], settings: Settings) -> Measurement:
-    """Run and check all seeds, and then again in reverse order on a new host, as a replay would have one."""
+    """Run and check all seeds, and then their plans in reverse order on a new host, as a replay would."""
     workload, result = find_workload("broadcast"), Measurement()
     digests: dict[int, str] = {}
+    plans = {seed: draw_plan(settings, seed) for seed in seeds}
     start = read_cpu_seconds()
     for order in (seeds, reversed(seeds)):
         with stay_on_core(), closing(SupervisedHost(Program.resolve(command))) as host:
             for seed in order:
-                run = execute(host, workload, settings, draw_plan(settings, seed))
+                run = execute(host, workload, settings, plans[seed])
+                plans[seed] = run.plan
                 result.simulated_seconds += run.simulated_time / SECOND
                 if digests.setdefault(seed, run.digest) != run.digest:
                     result.differing.append(seed)

@@ -1430,7 +1430,7 @@ class Supervisor:
         stop_at_output: bool,
         stop_at_file_change: bool,
     ) -> tuple[
-        tuple[int, int | None, list[tuple[int, bytes]], list[tuple[int, bytes]], int | None, bool],
+        tuple[int, int | None, list[tuple[int, bytes]], list[tuple[int, bytes]], int | None, bool, bool],
         tuple[set[str], set[str], set[str], bool] | None,
     ]:
         """Return the fields of a `Turn`, and those of `Caveats` if there are new ones."""

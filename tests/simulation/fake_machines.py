@@ -73,7 +73,15 @@ class FakeMachine(Machine):
         self.seeds.append(seed)
         self.programs.append(self._program(self))
 
-    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+    def run(
+        self,
+        now: int,
+        until: int,
+        data: bytes = b"",
+        *,
+        stop_at_output: bool = False,
+        stop_at_file_change: bool = False,
+    ) -> Turn:
         assert self._is_running
         assert not self._is_paused
         program = self.programs[-1]

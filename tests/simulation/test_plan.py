@@ -8,14 +8,23 @@ from typing import Any
 import pytest
 
 from dscheck.common.stored import StoredFileError
-from dscheck.simulation.plan import FAULT_KINDS, FAULTS, CallStep, FaultStep, Plan, Settings, draw_plan
+from dscheck.simulation.plan import (
+    FAULT_KINDS,
+    FAULTS,
+    SECOND,
+    CallStep,
+    FaultStep,
+    Plan,
+    Settings,
+    draw_plan,
+)
 
 
 def test_plans_cover_all_faults_and_survive_json() -> None:
     settings = Settings(faults=FAULT_KINDS, rate=1)
     assert Settings.from_json(json.loads(json.dumps(settings.to_json()))) == settings
     faults = []
-    for seed in range(80):
+    for seed in range(0, 240, 3):
         plan = draw_plan(settings, seed)
         assert Plan.from_json(json.loads(json.dumps(plan.to_json()))) == plan
         faults += [step for step in plan.steps if isinstance(step, FaultStep)]
@@ -23,19 +32,24 @@ def test_plans_cover_all_faults_and_survive_json() -> None:
     assert all(step.time + step.duration <= settings.duration for step in faults)
 
 
-@pytest.mark.parametrize("seed", [1, 3, 5])
-def test_odd_seeds_have_rounds_of_simultaneous_faults(seed: int) -> None:
-    steps = draw_plan(Settings(faults=("partition", "clock")), seed).steps
-    spans = [(step.time, step.time + step.duration) for step in steps if isinstance(step, FaultStep)]
-    begins, ends = zip(*sorted(set(spans)), strict=True)
-    assert 2 < len(begins) < len(spans)
-    assert begins[1:] == ends[:-1]
+def test_a_clock_may_return_to_the_time_of_an_earlier_call() -> None:
+    steps = draw_plan(Settings(faults=("clock",), duration=100 * SECOND), 0).steps
+    calls = {(step.node, step.time) for step in steps if isinstance(step, CallStep)}
+    faults = [step for step in steps if isinstance(step, FaultStep)]
+    assert any({(one.nodes[0], one.time), (one.nodes[0], one.time + one.amount)} <= calls for one in faults)
+
+
+def test_a_stored_fault_needs_no_trigger_count() -> None:
+    step = FaultStep(0, "kill", 0, ("n0",), "reply")
+    stored = step.to_json()
+    del stored["trigger_count"]
+    assert FaultStep.from_json(stored) == step
 
 
 def test_a_chosen_variant_is_the_only_fault_and_changes_no_call() -> None:
-    steps = draw_plan(Settings(faults=("kill:all",)), 1).steps
+    steps = draw_plan(Settings(faults=("kill:all",)), 3).steps
     assert {step.fault for step in steps if isinstance(step, FaultStep)} == {"kill:all"}
-    assert tuple(step for step in steps if isinstance(step, CallStep)) == draw_plan(Settings(), 1).steps
+    assert tuple(step for step in steps if isinstance(step, CallStep)) == draw_plan(Settings(), 3).steps
 
 
 @pytest.mark.parametrize(
@@ -61,6 +75,7 @@ def test_invalid_settings_are_refused(change: dict[str, Any], problem: str) -> N
         ({"time": 0, "node": "n9", "number": 1}, "no node 'n9'"),
         ({"time": 0, "node": "n0", "number": 0}, "another call"),
         (FaultStep(0, "kill", 0, ("n0",)).to_json() | {"nodes": []}, "at least one node"),
+        (FaultStep(0, "kill", 0, ("n0",)).to_json() | {"trigger_count": 0}, "trigger_count=0"),
     ],
 )
 def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:

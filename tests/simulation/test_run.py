@@ -142,16 +142,25 @@ def test_the_busiest_node_counts_as_the_leader(fault: str, description: str) -> 
     assert run.step_descriptions[1] == f"{description} for 1.0 s"
 
 
-@pytest.mark.parametrize(("trigger", "receivers"), [("reply", ["c1"]), ("message", ["c1", "n1"])])
-def test_a_triggered_kill_prevents_the_next_message(trigger: Trigger, receivers: list[str]) -> None:
-    run = FakeHost(Pinger).run(FaultStep(CALL.time, "kill", SECOND, ("n0",), trigger), CALL)
+@pytest.mark.parametrize(
+    ("trigger", "count", "receivers"),
+    [("reply", 1, ["c1"]), ("message", 1, ["c1", "n1"]), ("message", 2, ["c1", "n1", "n2"])],
+)
+def test_a_triggered_kill_prevents_the_next_message(
+    trigger: Trigger, count: int, receivers: list[str]
+) -> None:
+    run = FakeHost(Pinger).run(
+        FaultStep(CALL.time, "kill", SECOND, ("n0",), trigger, trigger_count=count), CALL
+    )
     sent = [one for one in run.messages if one.sender == "n0" and run.start_time < one.sent < SECOND]
     assert [one.receiver for one in sent] == receivers
     assert sent[-1].sent == run.faults[0].begin
 
 
 def test_a_fault_begins_even_if_its_trigger_never_comes() -> None:
-    assert FakeHost(Echo).run(FaultStep(0, "kill", 0, ("n0",), "message")).faults[0].has_struck
+    run = FakeHost(Echo).run(FaultStep(0, "kill", 0, ("n0",), "message"))
+    assert run.faults[0].has_struck
+    assert run.step_descriptions[0].endswith(f"but from {run.faults[0].begin / SECOND:.3f} s")
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])

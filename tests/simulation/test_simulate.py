@@ -211,6 +211,22 @@ def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None
     assert "may need" in str(result)
 
 
+def test_shrinking_keeps_time_to_test_which_faults_are_needed(monkeypatch: pytest.MonkeyPatch) -> None:
+    executions: list[object] = []
+
+    def execute_in_a_minute(*arguments: Any) -> Any:
+        executions.append(arguments)
+        return execute(*arguments)
+
+    seed = run(SendsOnce, faults=["partition"], shrink=0).failure.seed
+    monkeypatch.setattr(trial, "execute", execute_in_a_minute)
+    monkeypatch.setattr(Budget, "elapsed", lambda _: 60 * len(executions))
+    monkeypatch.setattr(Budget, "seconds_left", property(lambda _: 60 * (7 - len(executions))))
+    result = run(SendsOnce, faults=["partition"], seed=seed)
+    assert (result.failure.is_shrunk, result.failure.needed_faults) == (False, ("partition",))
+    assert "raise the limit time" in str(result)
+
+
 @pytest.mark.parametrize("error", [KeyboardInterrupt(), LimitReached("time")])
 @pytest.mark.slow
 def test_interrupted_shrinking_keeps_the_best_plan(error: BaseException) -> None:

@@ -230,9 +230,7 @@ def test_a_search_for_a_cycle_leaves_no_trace(boot):
 
 def test_a_kill_can_come_between_a_truncation_and_the_write(boot):
     machine = boot(["sh", "-c", "test -f data && echo [$(cat data)]; echo new > data"])
-    machine.stops_at_file_change = True
-    assert machine.run(0, SECOND).has_changed_file
-    machine.stops_at_file_change = False
+    assert machine.run(0, SECOND, stop_at_file_change=True).has_changed_file
     machine.start(2)
     assert finish(machine) == "[]"
 
@@ -255,6 +253,38 @@ def test_a_planned_kill_waits_for_a_change_of_a_file(trigger, is_corrupted):
     with closing(SupervisedHost(Program.resolve([sys.executable, "-ISc", COUNTER]))) as host:
         run = execute(host, find_workload("unique-ids"), Settings(nodes=1), plan)
     assert (b"ValueError" in run.logs["n0"]) == is_corrupted
+
+
+COMPACTOR = """
+import json, os, pathlib, sys
+print(*sorted(os.listdir()), file=sys.stderr)
+for message in map(json.loads, sys.stdin):
+    request = message["body"]
+    if request["type"] == "echo":
+        open("log", "w").close(); open("new", "w").close()
+        pathlib.Path("missing").unlink(missing_ok=True)
+        os.rename("new", "snapshot"); os.remove("log"); open("done", "w").close()
+    body = {**request, "type": request["type"] + "_ok", "in_reply_to": request["msg_id"]}
+    print(json.dumps({"src": "n0", "dest": message["src"], "body": body}), flush=True)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("trigger", "count", "files"),
+    [
+        ("write", 2, b"log new"),
+        ("write", 3, b"log snapshot"),
+        ("rename", 1, b"log snapshot"),
+        ("rename", 2, b"snapshot"),
+    ],
+)
+def test_a_kill_can_follow_each_change_that_a_handler_makes(trigger, count, files):
+    kill = FaultStep(SECOND, "kill", SECOND, ("n0",), trigger, trigger_count=count)
+    plan = Plan(0, (kill, CallStep(SECOND, "n0", 0)))
+    with closing(SupervisedHost(Program.resolve([sys.executable, "-ISc", COMPACTOR]))) as host:
+        run = execute(host, find_workload("echo"), Settings(nodes=1), plan)
+    assert run.logs["n0"].strip() == files
 
 
 def test_unknown_calls_are_listed(boot):

@@ -8,7 +8,7 @@ use pyo3::prelude::*;
 
 use crate::supervisor::{self, Caveats, Chunk, Turn, isolation};
 
-type TurnFields = (i64, Option<i64>, Vec<Chunk>, Vec<Chunk>, Option<i32>, bool);
+type TurnFields = (i64, Option<i64>, Vec<Chunk>, Vec<Chunk>, Option<i32>, bool, bool);
 type CaveatFields = (BTreeSet<String>, BTreeSet<String>, BTreeSet<String>, bool);
 
 #[pyclass(unsendable, module = "dscheck._engine")]
@@ -36,11 +36,12 @@ impl Supervisor {
         stop_at_output: bool,
         stop_at_file_change: bool,
     ) -> PyResult<(TurnFields, Option<CaveatFields>)> {
-        let Turn { time, wake_time, output, log, exit_status, has_changed_file, caveats } =
+        let Turn { time, wake_time, output, log, exit_status, has_changed_file, has_renamed_file, caveats } =
             self.0.run(now, until, clock_offset, data, stop_at_output, stop_at_file_change)?;
         let has_caveats = caveats != Caveats::default();
         let caveats = (caveats.system_calls, caveats.syncs, caveats.outside_files, caveats.was_preempted);
-        Ok(((time, wake_time, output, log, exit_status, has_changed_file), has_caveats.then_some(caveats)))
+        let turn = (time, wake_time, output, log, exit_status, has_changed_file, has_renamed_file);
+        Ok((turn, has_caveats.then_some(caveats)))
     }
 
     fn kill(&mut self) {

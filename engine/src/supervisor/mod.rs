@@ -57,6 +57,8 @@ pub struct Turn {
     pub log: Vec<Chunk>,
     pub exit_status: Option<i32>,
     pub has_changed_file: bool,
+    /// Whether one of the changes renamed, linked or deleted a file.
+    pub has_renamed_file: bool,
     pub caveats: Caveats,
 }
 
@@ -78,6 +80,7 @@ pub struct Supervisor {
     exit_status: Option<i32>,
     stop_at_file_change: bool,
     has_changed_file: bool,
+    has_renamed_file: bool,
 }
 
 impl Supervisor {
@@ -100,6 +103,7 @@ impl Supervisor {
             exit_status: None,
             stop_at_file_change: false,
             has_changed_file: false,
+            has_renamed_file: false,
         })
     }
 
@@ -147,6 +151,7 @@ impl Supervisor {
             log,
             exit_status: self.exit_status,
             has_changed_file: std::mem::take(&mut self.has_changed_file),
+            has_renamed_file: std::mem::take(&mut self.has_renamed_file),
             caveats,
         })
     }

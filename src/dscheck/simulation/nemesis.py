@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count, permutations
 from typing import Final
@@ -21,10 +22,42 @@ from dscheck.simulation.world import World
 VIRTUAL_FAULTS: Final = ("clock", "power")
 """The kinds of faults that are not injected in real time."""
 MAX_TRIGGER_WAIT: Final = SECOND // 2
-"""After this time, a fault begins without the message that it waits for."""
+"""After this time, a fault begins without the event that it waits for."""
+_TRIGGER_WORDS: Final = {
+    "reply": ("answered", "call"),
+    "message": ("sent", "message"),
+    "write": ("made", "file change"),
+    "rename": ("renamed or deleted", "file"),
+}
 
 _Links = list[tuple[str, str]]
 _Heal = Callable[[], None]
+
+
+@dataclass(slots=True)
+class Injection:
+    """A step that is scheduled for a time on the run's clock."""
+
+    step: FaultStep
+    time: int
+    is_skipped: bool = False
+    fault: Fault | None = None
+    """None until it begins."""
+    occasion: str = ""
+    label: str = ""
+    heals: Sequence[_Heal] = ()
+    """Empty unless it is active."""
+
+    @property
+    def needs_exact_stop(self) -> bool:
+        """Whether nodes must not run ahead past it. A network fault acts on a message at its own time."""
+        return self.step.kind not in NETWORK_FAULTS or self.step.trigger != "time"
+
+    def describe(self) -> str:
+        step = self.step
+        if self.fault is None:
+            return f"{step.fault} ({'not injected in real time' if self.is_skipped else 'not reached'})"
+        return f"{step.kind} {self.fault.detail} for {format_duration(step.duration / SECOND)}{self.occasion}"
 
 
 class Nemesis:
@@ -32,43 +65,54 @@ class Nemesis:
         self._world, self._events, self._nodes = world, world.events, world.nodes
         self._active: dict[str, Fault] = {}
         """By their names in the history, which pairs a beginning and an end by name."""
-        self._descriptions: dict[FaultStep, str] = {}
+        self.injections: list[Injection] = []
         self.faults: list[Fault] = []
         self.unhealed = 0
         """The number of scheduled faults that have not ended."""
+        self.last_heal_line = 0
+        """The length of the history when a fault last ended."""
         self.max_clock_offset = 0
         """How far any clock was off. A timer on the wall clock may be that late after the healing."""
 
-    def schedule(self, time: int, step: FaultStep) -> None:
-        if step.kind in VIRTUAL_FAULTS and not self._events.is_virtual:
-            self._descriptions[step] = f"{step.fault} (not injected in real time)"
-            return
-        self.unhealed += 1
-        insort(self._world.surroundings.fault_times, time)
-        self._events.schedule(time, self._arm, step)
+    def schedule(self, time: int, step: FaultStep) -> Injection:
+        injection = Injection(step, time, step.kind in VIRTUAL_FAULTS and not self._events.is_virtual)
+        self.injections.append(injection)
+        if not injection.is_skipped:
+            self.unhealed += 1
+            if injection.needs_exact_stop:
+                insort(self._world.surroundings.fault_times, time)
+            self._events.schedule(time, self._arm, injection)
+        return injection
 
-    def describe(self, step: FaultStep) -> str:
-        return self._descriptions.get(step, f"{step.fault} (not reached)")
+    def end_early(self, injection: Injection, time: int) -> None:
+        """Shorten a step, unless it ends by then anyway, or a trigger decides when it begins."""
+        duration = time - injection.time
+        if injection.step.trigger == "time" and duration < injection.step.duration:
+            injection.step = replace(injection.step, duration=duration)
+            self._events.schedule(time, self._end, injection)
 
     def close(self) -> None:
         """Record the end of the faults that are active when the run ends."""
         for label in list(self._active):
             self._record_end(label)
 
-    def _arm(self, step: FaultStep) -> None:
+    def _arm(self, injection: Injection) -> None:
+        step = injection.step
         nodes = self._choose_targets(step)
-        begin = partial(self._begin, step, nodes, self._events.now)
+        begin = partial(self._begin, injection, nodes)
         if step.trigger == "time":
             begin("")
             return
         watches = self._nodes[nodes[0]].watches
-        event = "file change" if step.trigger == "write" else step.trigger
-        watch = Watch(step.trigger, partial(begin, f", right after the next {event} of {nodes[0]}"))
+        verb, noun = _TRIGGER_WORDS[step.trigger]
+        events = f"a {noun}" if step.trigger_count == 1 else f"{step.trigger_count} {noun}s"
+        condition = f"{nodes[0]} has {verb} {events}"
+        watch = Watch(step.trigger, step.trigger_count, partial(begin, f", as soon as {condition}"))
 
         def stop_waiting() -> None:
             if watch in watches:
                 watches.remove(watch)
-                begin(f", {format_duration(MAX_TRIGGER_WAIT / SECOND)} later")
+                begin(f", but from {self._events.now / SECOND:.3f} s")
 
         watches.append(watch)
         self._events.schedule(self._events.now + MAX_TRIGGER_WAIT, stop_waiting)
@@ -84,9 +128,10 @@ class Nemesis:
             else (leader,)
         )
 
-    def _begin(self, step: FaultStep, nodes: tuple[str, ...], planned_time: int, occasion: str) -> None:
-        self._world.surroundings.fault_times.remove(planned_time)
-        now = self._events.now
+    def _begin(self, injection: Injection, nodes: tuple[str, ...], occasion: str) -> None:
+        if injection.needs_exact_stop:
+            self._world.surroundings.fault_times.remove(injection.time)
+        step, now = injection.step, self._events.now
         fault = Fault(step.fault, now, now + step.duration, nodes, join_with_and(sorted(nodes)))
         if step.kind in NETWORK_FAULTS:
             heals = [self._disturb_links(step, fault)]
@@ -96,15 +141,19 @@ class Nemesis:
         if step.kind == "clock":
             direction = "ahead" if step.amount > 0 else "back"
             fault.detail += f" {direction} by {format_duration(abs(step.amount) / SECOND)}"
-        duration = format_duration(step.duration / SECOND)
-        self._descriptions[step] = f"{step.kind} {fault.detail} for {duration}{occasion}"
-        self._events.schedule(fault.end, self._end, self._record_begin(fault), heals)
+        injection.fault, injection.occasion, injection.heals = fault, occasion, heals
+        injection.label = self._record_begin(fault)
+        self._events.schedule(fault.end, self._end, injection)
 
-    def _end(self, label: str, heals: Sequence[_Heal]) -> None:
+    def _end(self, injection: Injection) -> None:
+        heals, injection.heals = injection.heals, ()
+        if not heals:
+            return
         for heal in heals:
             heal()
-        self._record_end(label)
+        self._record_end(injection.label)
         self.unhealed -= 1
+        self.last_heal_line = len(self._world.clients.recorder.lines)
 
     def _record_begin(self, fault: Fault) -> str:
         labels = (fault.name if number == 1 else f"{fault.name} ({number})" for number in count(1))

@@ -76,6 +76,8 @@ class Network:
         self._requests: dict[tuple[str, str, str], list[_Request]] = {}
         """For each requester, server and `msg_id`, the requests that await a reply, oldest first."""
         self.messages: list[Message] = []
+        self.on_send: Callable[[Message, Envelope], None] | None = None
+        """Called for each message between servers, before a fault can affect it."""
         self.last_late_arrival = 0
         """When the last message that a fault has delayed or duplicated arrives."""
 
@@ -95,6 +97,8 @@ class Network:
             packet = Packet(number, envelope, message, "delivered", incarnation, None)
             self._events.schedule(now + _MIN_LATENCY, self._deliver, packet)
             return
+        if self.on_send:
+            self.on_send(message, envelope)
         requests = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
         requester = requests.pop(0).incarnation if requests else None
         packet = Packet(number, envelope, message, "delivered", incarnation, requester)

@@ -6,7 +6,7 @@ import signal
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from dscheck.common.formatting import format_duration, shorten
 from dscheck.simulation.envelopes import SETUP_CLIENT, build_envelope, is_client, parse_envelope
@@ -14,22 +14,25 @@ from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import OutputMeter
 from dscheck.simulation.machines.machine import Chunk, Machine, Turn
 from dscheck.simulation.network import Network, Packet
-from dscheck.simulation.plan import MICROSECOND, MILLISECOND, SECOND, Settings, Trigger
+from dscheck.simulation.plan import FILE_TRIGGERS, MICROSECOND, MILLISECOND, SECOND, Settings, Trigger
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.trace import Failure, Fault, RunEnded
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
 _MIN_LOOKAHEAD: Final = 200 * MICROSECOND
-_MAX_LOOKAHEAD: Final = 10 * MILLISECOND
+MAX_LOOKAHEAD: Final = 10 * MILLISECOND
 """A node may run this far ahead of the run's clock. That saves turns, and only delays its input."""
 _KEPT_LOG_BYTES: Final = 2**20
 
 
-class Watch(NamedTuple):
-    """An action that runs directly after the node's next message of some kind, or write to a file."""
+@dataclass(slots=True, eq=False)
+class Watch:
+    """An action that runs directly after the node has sent a kind of message, or changed a file."""
 
     trigger: Trigger
+    remaining: int
+    """The number of such events that it still waits for."""
     action: Callable[[], None]
 
 
@@ -80,6 +83,8 @@ class Node:
         self._log_size = 0
         self.log = deque[Chunk]()
         self.watches: list[Watch] = []
+        self.seen_triggers: set[Trigger] = set()
+        """The kinds of events that it has had, other than during its setup."""
         self.pause_faults: list[Fault] = []
         """The active ones. They strike when the node misses a turn."""
         self.clock_faults: list[Fault] = []
@@ -221,16 +226,20 @@ class Node:
             self._missed_turns += 1
             return
         now, data = self._events.now, self._drain_inbox(process)
-        process.lookahead = _MIN_LOOKAHEAD if data else min(2 * process.lookahead, _MAX_LOOKAHEAD)
+        process.lookahead = _MIN_LOOKAHEAD if data else min(2 * process.lookahead, MAX_LOOKAHEAD)
         until = now + process.lookahead
         if fault_times := self._around.fault_times:
             until = min(until, max(fault_times[0], now + _MIN_LOOKAHEAD))
-        self.machine.stops_at_file_change = any(watch.trigger == "write" for watch in self.watches)
-        turn = self.machine.run(now, until, data, stop_at_output=bool(self.watches))
+        watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
+        turn = self.machine.run(
+            now, until, data, stop_at_output=bool(self.watches), stop_at_file_change=watches_files
+        )
         if turn.output or turn.log:
             self._read_output(process, turn)
         if turn.has_changed_file:
             self._fire_watches(turn.time, "write")
+        if turn.has_renamed_file:
+            self._fire_watches(turn.time, "rename")
         if turn.exit_status is not None:
             process.has_exited = True
             text = f"{self.name} {_describe_exit(turn.exit_status)}"
@@ -274,11 +283,16 @@ class Node:
             return
         self.last_output, self.ignored_requests = time, 0
         self._events.schedule(time, self._network.send, self.name, envelope, self._incarnation)
-        if self.watches and envelope.dest != SETUP_CLIENT:
+        if envelope.dest != SETUP_CLIENT:
             self._fire_watches(time, "reply" if is_client(envelope.dest) else "message")
 
     def _fire_watches(self, time: int, trigger: Trigger) -> None:
+        if self.is_ready:
+            self.seen_triggers.add(trigger)
         for watch in [watch for watch in self.watches if watch.trigger == trigger]:
+            watch.remaining -= 1
+            if watch.remaining:
+                continue
             self.watches.remove(watch)
             self.pause()  # the machine is ahead of the run's clock, and must not move on before the action
             self._events.schedule(time, watch.action)

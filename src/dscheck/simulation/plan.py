@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, fields, replace
-from itertools import pairwise
 from random import Random
 from typing import Any, Final, Literal, get_args
 
@@ -21,7 +20,8 @@ MAX_CALLS: Final = 1_000_000
 _MAX_TIME: Final = 7 * 24 * 3600 * SECOND
 
 NETWORK_FAULTS: Final = ("partition", "drop", "delay", "duplicate")
-NODE_FAULTS: Final = ("pause", "clock", "kill", "power")
+CRASHES: Final = ("kill", "power")
+NODE_FAULTS: Final = ("pause", "clock", *CRASHES)
 FAULT_KINDS: Final = (*NETWORK_FAULTS, *NODE_FAULTS)
 FAULTS: Final = (
     *FAULT_KINDS,
@@ -31,7 +31,8 @@ FAULTS: Final = (
 """The names of all faults. In `Settings.faults`, a kind includes its variants."""
 
 Distribution = Literal["constant", "uniform", "exponential"]
-Trigger = Literal["time", "reply", "message", "write"]
+Trigger = Literal["time", "reply", "message", "write", "rename"]
+FILE_TRIGGERS: Final = ("write", "rename")
 
 
 def get_fault_kind(fault: str) -> str:
@@ -148,13 +149,16 @@ class FaultStep:
     nodes: tuple[str, ...]
     """The targets, or one side of a partition. A variant has all nodes, in the order that breaks ties."""
     trigger: Trigger = "time"
-    """It may wait for its first node's next reply to a client, other message, or write to a file."""
+    """It may wait for its first node's reply to a client, other message, change of a file, or rename."""
     amount: int = 0
     """The offset of `clock`, or the percentage of messages that `drop`, `delay` or `duplicate` affects."""
+    trigger_count: int = 1
+    """How many of the trigger's events it waits for."""
 
     def __post_init__(self) -> None:
         _require_time("time", self.time)
         _require_time("duration", self.duration)
+        _require_range("trigger_count", self.trigger_count, 1, MAX_CALLS)
         _require_range(
             "amount", self.amount, *((-_MAX_TIME, _MAX_TIME) if self.kind == "clock" else (0, 100))
         )
@@ -170,6 +174,7 @@ class FaultStep:
 
     @classmethod
     def from_json(cls, data: Any) -> FaultStep:
+        data = {"trigger_count": 1, **data}
         _require_shape(data, _FAULT_SHAPE, "fault")
         return cls(**{name: data[name] for name in _FAULT_SHAPE} | {"nodes": tuple(data["nodes"])})
 
@@ -183,6 +188,8 @@ class Plan:
 
     seed: int
     steps: tuple[Step, ...]
+    rounds: Literal["slow", "fast"] | None = None
+    """The rounds of faults that the run draws itself. `Run.plan` has them as steps, so this is not stored."""
 
     def to_json(self) -> dict[str, Any]:
         return {"seed": self.seed, "steps": [step.to_json() for step in self.steps]}
@@ -229,6 +236,7 @@ _FAULT_SHAPE: Final[Shape] = {
     "nodes": [str],
     "trigger": set(get_args(Trigger)),
     "amount": int,
+    "trigger_count": int,
 }
 
 
@@ -258,8 +266,10 @@ def _count_needed_nodes(fault: str) -> int:
 def draw_plan(settings: Settings, seed: int) -> Plan:
     """Draw calls and faults. Each seed has its own mix of them, as in swarm testing."""
     calls = _draw_calls(settings, Random(f"{seed} calls"))
-    draw_faults = _draw_fault_rounds if seed % 2 else _draw_scattered_faults
-    faults = draw_faults(settings, calls, Random(f"{seed} faults")) if settings.faults else ()
+    has_time_for_rounds = calls[0].time + SECOND // 2 < settings.duration
+    if settings.faults and seed % 3 and has_time_for_rounds:
+        return Plan(seed, tuple(calls), rounds="slow" if seed % 3 == 1 else "fast")
+    faults = _draw_scattered_faults(settings, calls, Random(f"{seed} faults")) if settings.faults else ()
     steps: list[Step] = [*faults, *calls]
     return Plan(seed, tuple(sorted(steps, key=lambda step: step.time)))
 
@@ -289,50 +299,35 @@ def _draw_scattered_faults(settings: Settings, calls: Sequence[CallStep], rng: R
     most = 1 + int(settings.duration / SECOND / (1 + shortest))
     for index in range(max(len(mix), rng.randint(1, most))):
         fault = _draw_variant(mix[index % len(mix)], settings.nodes, rng)
-        duration = int(_draw_log_uniform(shortest, longest, rng) * SECOND)
-        if get_fault_kind(fault) not in ("kill", "power"):  # others need time to meet a message
+        duration = int(draw_log_uniform(shortest, longest, rng) * SECOND)
+        if get_fault_kind(fault) not in CRASHES:  # others need time to meet a message
             duration += 100 * MILLISECOND
         call = rng.choice(calls)
-        nodes = _draw_targets(fault, call.node, settings.node_names, rng)
+        nodes = draw_targets(fault, call.node, settings.node_names, rng)
         step = FaultStep(
-            rng.randrange(settings.duration), fault, duration, nodes, "time", _draw_amount(fault, rng)
+            rng.randrange(settings.duration), fault, duration, nodes, "time", draw_amount(fault, rng)
         )
-        if rng.random() < trigger_share:
+        recent = calls[max(0, call.number - 50) : call.number]
+        earlier = [
+            one.time for one in recent if one.node == call.node and 0 < call.time - one.time < 5 * SECOND
+        ]
+        if step.kind == "clock" and earlier and rng.random() < 0.3:
+            # Two calls see the same time, which a random offset almost never achieves.
+            step = replace(step, time=call.time, amount=rng.choice(earlier) - call.time)
+        elif rng.random() < trigger_share:
+            triggers: list[Trigger] = ["reply", "message"]
+            if step.kind in (*CRASHES, "pause"):
+                triggers.append("write")
             # With the time and node of a call, it finds the same message when other steps are removed.
-            step = replace(step, time=call.time, trigger=_draw_trigger(fault, rng))
+            step = draw_trigger(replace(step, time=call.time), triggers, rng)
         yield replace(step, duration=min(duration, settings.duration - step.time))
 
 
-def _draw_fault_rounds(settings: Settings, calls: Sequence[CallStep], rng: Random) -> Iterator[FaultStep]:
-    """Draw faults back to back, so that each round strikes while the nodes recover from the one before.
-
-    The faults of a round begin together, in the middle of a call, and aim at the same node.
-    """
-    mix = rng.sample(settings.faults, min(len(settings.faults), rng.randint(2, 3)))
-    leader_share, longest = rng.choice((0.0, 0.9)), rng.choice((1.5, 3.0))
-    first_calls: list[CallStep] = []
-    earliest = rng.randint(0, calls[-1].time // 5)
-    for call in calls:
-        if call.time >= earliest:
-            first_calls.append(call)
-            earliest = call.time + int(rng.uniform(longest / 3, longest) * SECOND)
-    times = [call.time + int(_draw_log_uniform(1, 100, rng) * MILLISECOND) for call in first_calls]
-    times = [min(time, settings.duration - 1) for time in times]
-    for call, (begin, end) in zip(first_calls, pairwise([*times, settings.duration]), strict=True):
-        aims_at_leader = rng.random() < leader_share
-        for name in mix if rng.random() < 0.7 else [rng.choice(mix)]:
-            fault = f"{name}:leader" if aims_at_leader and f"{name}:leader" in FAULTS else name
-            nodes = _draw_targets(fault, call.node, settings.node_names, rng)
-            duration = end - begin
-            if get_fault_kind(fault) in ("kill", "power"):
-                duration //= rng.choice((1, 100))
-            yield FaultStep(begin, fault, duration, nodes, "time", _draw_amount(fault, rng))
-
-
-def _draw_trigger(fault: str, rng: Random) -> Trigger:
-    if get_fault_kind(fault) in ("kill", "power") and rng.random() < 1 / 3:
-        return "write"
-    return rng.choice(("reply", "message"))
+def draw_trigger(step: FaultStep, triggers: Sequence[Trigger], rng: Random) -> FaultStep:
+    """Make a step wait. A handler may send or write several times, so it does not always take the first."""
+    trigger = rng.choice(triggers)
+    count = rng.choice((1, rng.randint(1, 6))) if trigger in ("message", "write") else 1
+    return replace(step, trigger=trigger, trigger_count=count)
 
 
 def _draw_variant(fault: str, size: int, rng: Random) -> str:
@@ -340,7 +335,7 @@ def _draw_variant(fault: str, size: int, rng: Random) -> str:
     return rng.choice(variants) if variants and size > 1 and rng.random() < 0.5 else fault
 
 
-def _draw_targets(fault: str, first: str, names: Sequence[str], rng: Random) -> tuple[str, ...]:
+def draw_targets(fault: str, first: str, names: Sequence[str], rng: Random) -> tuple[str, ...]:
     nodes = (first, *rng.sample([name for name in names if name != first], len(names) - 1))
     if fault == "partition":
         return nodes[: rng.randint(1, len(names) // 2)]
@@ -349,11 +344,11 @@ def _draw_targets(fault: str, first: str, names: Sequence[str], rng: Random) -> 
     return nodes
 
 
-def _draw_amount(fault: str, rng: Random) -> int:
+def draw_amount(fault: str, rng: Random, min_offset_ms: int = 10) -> int:
     if get_fault_kind(fault) == "clock":
-        return rng.choice((-1, 1)) * round(_draw_log_uniform(10, 30_000, rng)) * MILLISECOND
+        return rng.choice((-1, 1)) * round(draw_log_uniform(min_offset_ms, 30_000, rng)) * MILLISECOND
     return rng.choice((10, 30, 60, 90)) if fault in ("drop", "delay", "duplicate") else 0
 
 
-def _draw_log_uniform(least: float, most: float, rng: Random) -> float:
+def draw_log_uniform(least: float, most: float, rng: Random) -> float:
     return float(least * (most / least) ** rng.random())

@@ -9,6 +9,8 @@ from typing import Final
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.option_names import format_option
+from dscheck.recording.accounting import count_outcomes
+from dscheck.simulation.nemesis import Nemesis
 from dscheck.simulation.nodes import Node
 from dscheck.simulation.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import RunEnded
@@ -28,19 +30,18 @@ _MIN_IGNORED: Final = 3
 
 
 class Recovery:
-    """Create it when the last fault has ended, and run it after the last call of the plan.
+    """Create it after the last call of the plan, when all faults have ended.
 
     Args:
         numbers: Step numbers for further calls.
-        clock_offset: What each wait is extended by, for timers that a change of a clock has delayed.
     """
 
-    def __init__(self, world: World, numbers: Iterator[int], *, had_faults: bool, clock_offset: int) -> None:
+    def __init__(self, world: World, nemesis: Nemesis, numbers: Iterator[int]) -> None:
         self._world, self._events, self._clients = world, world.events, world.clients
-        self._numbers, self._had_faults = numbers, had_faults
-        self._timeout = world.settings.recovery_timeout + clock_offset
-        self._settle = world.settings.settle + clock_offset
-        self._earlier_successes = self._count_successes()
+        self._numbers, self._had_faults = numbers, bool(nemesis.faults)
+        self._timeout = world.settings.recovery_timeout + nemesis.max_clock_offset
+        self._settle = world.settings.settle + nemesis.max_clock_offset
+        self._earlier_successes = self._count_successes(nemesis.last_heal_line)
         self._start = 0
         self._has_stale_reads = False
 
@@ -77,8 +78,9 @@ class Recovery:
         if events.now - self._start >= self._timeout and (silent := self._list_silent_nodes()):
             raise RunEnded(silent[0].describe_hang(events.now - self._start))
 
-    def _count_successes(self) -> dict[str, int]:
-        return {name: counts["ok"] for name, counts in self._clients.outcomes.items() if counts["ok"]}
+    def _count_successes(self, last_line: int | None = None) -> dict[str, int]:
+        outcomes = count_outcomes(self._clients.recorder.lines[:last_line])
+        return {name: counts["ok"] for name, counts in outcomes.items() if counts["ok"]}
 
     def _list_unrecovered(self) -> list[str]:
         """Return the functions that succeeded before the last fault ended, but not since."""

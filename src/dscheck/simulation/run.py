@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from hashlib import sha256
 from itertools import count
@@ -12,9 +12,10 @@ from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.histories.history import NODE_FAILURES, NodeFailure
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.machines.machine import Caveats, Host
-from dscheck.simulation.nemesis import VIRTUAL_FAULTS, Nemesis
+from dscheck.simulation.nemesis import VIRTUAL_FAULTS, Injection, Nemesis
 from dscheck.simulation.plan import SECOND, CallStep, Plan, Settings, Step, get_fault_kind
 from dscheck.simulation.recovery import Recovery
+from dscheck.simulation.rounds import Rounds
 from dscheck.simulation.rpc import MalformedReplyError
 from dscheck.simulation.trace import Failure, Limit, Message, RunEnded
 from dscheck.simulation.trace import Run as Run
@@ -80,15 +81,14 @@ class _Execution:
                 free_number = max(free_number, step.number + 1)
             else:
                 nemesis.schedule(time, step)
+        if self._plan.rounds:
+            Rounds(world, nemesis, self._plan).start()
+        events.advance(last_time - events.now)
         while nemesis.unhealed:
             events.advance(SECOND, lambda: not nemesis.unhealed)
-        recovery = Recovery(
-            world, count(free_number), had_faults=bool(nemesis.faults), clock_offset=nemesis.max_clock_offset
-        )
-        events.advance(max(0, last_time - events.now))
 
         self._recovery_time = events.now
-        self._recovery_account = recovery.run()
+        self._recovery_account = Recovery(world, nemesis, count(free_number)).run()
         events.raise_pending_failure()
 
     def build_run(self, files: Mapping[str, Mapping[str, bytes]]) -> Run:
@@ -103,13 +103,14 @@ class _Execution:
         caveats = Caveats()
         for node in world.nodes.values():
             caveats.update(node.machine.caveats)
+        plan = self._complete_plan()
         return Run(
             settings=world.settings,
-            plan=self._plan,
+            plan=plan,
             history=history,
             messages=world.network.messages,
             faults=self._nemesis.faults,
-            step_descriptions=[self._describe(step) for step in self._plan.steps],
+            step_descriptions=list(self._describe(plan.steps)),
             log_chunks={name: list(node.log) for name, node in world.nodes.items()},
             files=files,
             failure=failure,
@@ -125,10 +126,21 @@ class _Execution:
             digest=_compute_digest(world.network.messages, history),
         )
 
-    def _describe(self, step: Step) -> str:
-        if isinstance(step, CallStep):
-            return f"{step.node}: {self._world.clients.descriptions.get(step.number, 'call (not reached)')}"
-        return self._nemesis.describe(step)
+    def _complete_plan(self) -> Plan:
+        """Return the plan with the faults that were drawn during the run. It gives the same run again."""
+        if not self._plan.rounds:
+            return self._plan
+        steps = [*(injection.step for injection in self._nemesis.injections), *self._plan.steps]
+        return Plan(self._plan.seed, tuple(sorted(steps, key=lambda step: step.time)))
+
+    def _describe(self, steps: Sequence[Step]) -> Iterator[str]:
+        injections = {injection.step: injection for injection in self._nemesis.injections}
+        for step in steps:
+            if isinstance(step, CallStep):
+                requests = self._world.clients.descriptions.get(step.number, "call (not reached)")
+                yield f"{step.node}: {requests}"
+            else:
+                yield injections.get(step, Injection(step, 0)).describe()
 
     def _build_account(self) -> Account:
         """Whether each function succeeded and each fault struck is decided over all runs, not here."""

@@ -57,9 +57,22 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    fn note_change(&mut self, file: &File) {
+    /// Executes any other call that changes files or their names.
+    pub(super) fn change_files(&mut self, call: &Call, is_rename: bool) -> io::Result<Action> {
+        if self.execute(call)? >= 0 {
+            self.has_renamed_file |= is_rename;
+            self.note_crash_point();
+        }
+        Ok(Action::Done)
+    }
+
+    fn note_crash_point(&mut self) {
         self.has_changed_file = true;
         self.streams.must_end_turn |= self.stop_at_file_change;
+    }
+
+    fn note_change(&mut self, file: &File) {
+        self.note_crash_point();
         // By the kernel's real time, a new file would look years old to the program.
         if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {
             _ = file.set_modified(

@@ -77,9 +77,9 @@ impl Supervisor {
             flock | fcntl => self.lock(call)?,
             pwrite64 | pwritev | ftruncate | fallocate => self.modify_file(call)?,
             utimensat => self.touch(call)?,
-            // These are trapped only so that another thread or a fault can come first.
-            copy_file_range | truncate | rename | renameat | renameat2 | link | linkat | symlink
-            | symlinkat | unlink | unlinkat | rmdir => Action::Execute,
+            copy_file_range | truncate => self.change_files(call, false)?,
+            rename | renameat | renameat2 | link | linkat | symlink | symlinkat | unlink | unlinkat
+            | rmdir => self.change_files(call, true)?,
 
             kill | tkill | tgkill | pidfd_send_signal => self.send_signal(call)?,
             pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),

@@ -27,6 +27,8 @@ class Turn(NamedTuple):
     exit_status: int | None = None
     """None while the program runs. Minus the signal's number if a signal ended it."""
     has_changed_file: bool = False
+    has_renamed_file: bool = False
+    """Whether one of the changes renamed, linked or deleted a file."""
 
 
 @dataclass(slots=True)
@@ -56,8 +58,6 @@ class Machine(ABC):
         self.caveats = Caveats()
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
-        self.stops_at_file_change = False
-        """Whether a turn ends directly after a file is created, truncated or written. Not in real time."""
 
     @abstractmethod
     def start(self, seed: int) -> None:
@@ -67,11 +67,20 @@ class Machine(ABC):
         """
 
     @abstractmethod
-    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+    def run(
+        self,
+        now: int,
+        until: int,
+        data: bytes = b"",
+        *,
+        stop_at_output: bool = False,
+        stop_at_file_change: bool = False,
+    ) -> Turn:
         """Append `data` to the program's input, and run it from `now` for as long as it has work by `until`.
 
         A machine that is already past `now` goes on from its own time, so the input arrives later. With
-        `stop_at_output`, the turn ends directly after the first write that completes a line of output.
+        `stop_at_output`, the turn ends directly after the first write that completes a line of output. With
+        `stop_at_file_change`, it ends directly after the first change of a file, except in real time.
         """
 
     @abstractmethod

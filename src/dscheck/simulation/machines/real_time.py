@@ -104,7 +104,15 @@ class _RealTimeMachine(Machine):
         for descriptor in (self._input, self._output, self._log, self._reports):
             os.set_blocking(descriptor, False)
 
-    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
+    def run(
+        self,
+        now: int,
+        until: int,
+        data: bytes = b"",
+        *,
+        stop_at_output: bool = False,
+        stop_at_file_change: bool = False,
+    ) -> Turn:
         self._unwritten += data
         if self._unwritten:
             with suppress(BlockingIOError):

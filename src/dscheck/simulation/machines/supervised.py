@@ -142,8 +142,16 @@ class _SupervisedMachine(Machine):
                 raise DscheckError(f"{error}; {remedy}") from error
             raise
 
-    def run(self, now: int, until: int, data: bytes = b"", *, stop_at_output: bool = False) -> Turn:
-        request = ("run", (now, until, self.clock_offset, data, stop_at_output, self.stops_at_file_change))
+    def run(
+        self,
+        now: int,
+        until: int,
+        data: bytes = b"",
+        *,
+        stop_at_output: bool = False,
+        stop_at_file_change: bool = False,
+    ) -> Turn:
+        request = ("run", (now, until, self.clock_offset, data, stop_at_output, stop_at_file_change))
         (time, wake_time, output, log, *rest), caveats = self._request("run a node", request)
         if caveats:
             self.caveats.update(Caveats(*caveats))

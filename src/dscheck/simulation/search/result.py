@@ -195,9 +195,13 @@ class Simulation(Outcome):
         )
         times = f"{self._setup.run_seconds:.0f} s of real time, and {CHECK_SECONDS:g} s to check it"
         yield Fact("limits", f"for each run, {limits}, {times}", "note")
-        time = f"{format_duration(self.simulated_seconds)} simulated in {format_duration(self.seconds)}"
+        simulated, real = format_duration(self.simulated_seconds), format_duration(self.seconds)
         if self.real_time_reason:
-            time = f"{format_duration(self.seconds)} in real time, so runs do not repeat"
+            time = f"{real} in real time, so runs do not repeat"
+        elif self.failure:
+            time = f"{simulated} simulated up to the failure; {real} of real time, with any shrinking"
+        else:
+            time = f"{simulated} simulated in {real}"
         yield Fact("time", time, "note")
         if self.failure:  # such a doubt cannot be accepted
             yield from (Fact("doubt", str(doubt), "warning") for doubt in self.account.doubts)
@@ -323,7 +327,7 @@ def _tabulate_steps(trial: Trial) -> Table:
             cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
             rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
     if hidden := len(run.plan.steps) - len(rows):
-        rows.append(Row(["", f"and {plural(hidden, 'other step')}"], "note"))
+        rows.append(Row(["", f"{plural(hidden, 'step')} not shown; a saved plan.json has all"], "note"))
     if run.faults and run.recovery_time < run.simulated_time:
         rows.append(
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")

@@ -31,7 +31,7 @@ def run_seed(runner: Runner, budget: Budget, first_seed: int, seed: int) -> Summ
         trial = runner.attempt(plan, budget)
         if runner.host.is_virtual and not trial.has_failed and (seed - first_seed) % _REPEAT_INTERVAL == 0:
             with suppress(RunCutOff):  # the first run still counts
-                again = runner.attempt(plan, budget)
+                again = runner.attempt(trial.run.plan, budget)
                 repeats = again.run.digest == trial.run.digest
                 trial = again if again.has_failed else trial
     except RunCutOff as cut:

@@ -28,8 +28,11 @@ class Shrinker:
         self.original = self.best = failure
         self.is_finished = False
         """Whether no candidate is left."""
+        self.is_out_of_time = False
         self._attempt, self._budget = attempt, budget
         self._runs_left = 0
+        self._reserve = 0
+        """The runs that are kept for testing which faults are needed."""
         self._run_seconds = 0.0
         self._rejected: dict[tuple[Step, ...], bool] = {}
         """For each candidate that did not show the anomaly, whether it passed."""
@@ -45,10 +48,10 @@ class Shrinker:
         return False in self._repeats.values()
 
     @property
-    def is_out_of_time(self) -> bool:
-        """Whether the remaining time is needed for the second run of the best plan."""
+    def _lacks_time(self) -> bool:
+        """Whether the remaining time is needed for the runs that follow the current phase."""
         left = self._budget.seconds_left
-        return left is not None and left <= 3 * self._run_seconds
+        return left is not None and left <= (3 + self._reserve) * self._run_seconds
 
     @property
     def needed_faults(self) -> tuple[str, ...]:
@@ -60,8 +63,9 @@ class Shrinker:
     def run(self, max_runs: int) -> None:
         """Try at most `max_runs` candidates. The first and the last plan are also run a second time."""
         self._repeat()
-        reserve = min(len(self._list_kinds()), max_runs // 2)
+        reserve = self._reserve = min(len(self._list_kinds()), max_runs // 2)
         self.is_finished = self._spend(max_runs - reserve, self._shrink)
+        self.is_out_of_time, self._reserve = self._lacks_time, 0
         self._spend(reserve, self._remove_kinds)
         self._repeat()
 
@@ -89,7 +93,7 @@ class Shrinker:
         steps = tuple(candidate)
         if steps == self._steps or steps in self._rejected:
             return False
-        if not self._runs_left or self.is_out_of_time:
+        if not self._runs_left or self._lacks_time:
             raise _ExhaustedError
         self._runs_left -= 1
         start = self._budget.elapsed()
@@ -166,7 +170,7 @@ def _list_simpler(step: Step) -> Iterator[FaultStep]:
     if step.kind in (*NODE_FAULTS, "partition") and len(step.nodes) > 1:
         yield from (replace(step, fault=step.kind, nodes=(node,)) for node in step.nodes)
     if step.trigger != "time":
-        yield replace(step, trigger="time")
+        yield replace(step, trigger="time", trigger_count=1)
     if step.duration > _SHORT_FAULT:
         yield replace(step, duration=_SHORT_FAULT)
     if step.duration > 4 * _SHORT_FAULT:
