@@ -98,6 +98,20 @@ def test_fast_rounds_isolate_one_new_leader_after_another() -> None:
     assert early > 10
 
 
+def test_a_phase_that_is_too_early_for_a_crash_does_not_hide_the_next() -> None:
+    class Alternates(Elects):
+        def tick(self) -> None:
+            self.broadcast("prepare")
+            self.broadcast("accept")
+
+    assert len(run_seed(Alternates, 2, faults=("kill",), rate=1).faults) > 12
+
+
+def test_a_long_run_leaves_time_for_slow_elections() -> None:
+    runs = (run_seed(Echo, seed, faults=("partition",), duration=40 * SECOND, rate=5) for seed in (1, 4, 7))
+    assert any(all(step.duration > 4 * SECOND for step in list_faults(run)[:-1]) for run in runs)
+
+
 def test_without_phases_restarts_wait_for_events_that_the_node_has() -> None:
     faults = list_faults(run_seed(Echo, 2, faults=("kill",), nodes=1))
     assert sum(step.trigger == "reply" for step in faults) > 5

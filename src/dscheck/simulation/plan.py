@@ -307,13 +307,9 @@ def _draw_scattered_faults(settings: Settings, calls: Sequence[CallStep], rng: R
         step = FaultStep(
             rng.randrange(settings.duration), fault, duration, nodes, "time", draw_amount(fault, rng)
         )
-        recent = calls[max(0, call.number - 50) : call.number]
-        earlier = [
-            one.time for one in recent if one.node == call.node and 0 < call.time - one.time < 5 * SECOND
-        ]
-        if step.kind == "clock" and earlier and rng.random() < 0.3:
+        if step.kind == "clock" and rng.random() < 0.3 and (ages := _list_recent_ages(calls, call)):
             # Two calls see the same time, which a random offset almost never achieves.
-            step = replace(step, time=call.time, amount=rng.choice(earlier) - call.time)
+            step = replace(step, time=call.time, amount=-rng.choice(ages))
         elif rng.random() < trigger_share:
             triggers: list[Trigger] = ["reply", "message"]
             if step.kind in (*CRASHES, "pause"):
@@ -321,6 +317,13 @@ def _draw_scattered_faults(settings: Settings, calls: Sequence[CallStep], rng: R
             # With the time and node of a call, it finds the same message when other steps are removed.
             step = draw_trigger(replace(step, time=call.time), triggers, rng)
         yield replace(step, duration=min(duration, settings.duration - step.time))
+
+
+def _list_recent_ages(calls: Sequence[CallStep], call: CallStep) -> list[int]:
+    """Return how long before a call the last few calls to its node were."""
+    recent = calls[max(0, call.number - 50) : call.number]
+    ages = (call.time - one.time for one in recent if one.node == call.node)
+    return [age for age in ages if 0 < age < 5 * SECOND]
 
 
 def draw_trigger(step: FaultStep, triggers: Sequence[Trigger], rng: Random) -> FaultStep:

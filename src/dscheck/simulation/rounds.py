@@ -73,7 +73,8 @@ class Rounds:
         self._share = rng.choice((0.25, 0.7)) if self._is_fast else 0.85
         """The share of rounds that have each fault but the first, which is in all."""
         self._leader_share = rng.choice((0.5, 0.9))
-        self._max_wait = rng.choice((1.5, 3.0)) * SECOND
+        long_wait = min(max(3 * SECOND, world.settings.duration // 4), 10 * SECOND)
+        self._max_wait = rng.choice((1.5 * SECOND, long_wait))
         self._phases_per_round = rng.choice((1, 2, 2))
         """With two, a round follows the winner of an election, and not a candidate."""
 
@@ -102,7 +103,7 @@ class Rounds:
             return
         if message.sender != self._target and self._earliest <= self._now <= self._calls[-1].time:
             self._phases += 1
-            if self._phases == self._phases_per_round:
+            if self._phases >= self._phases_per_round:
                 self._schedule_round(self._draw_lag(), message.sender)
 
     def _handle_call(self, call: CallStep) -> None:
