@@ -96,6 +96,32 @@ def test_a_clock_that_was_off_extends_the_time_to_converge(offset: int) -> None:
     assert check_run(run, BROADCAST).verdict is Verdict.HOLDS
 
 
+@pytest.mark.parametrize(("outage", "verdict"), [(25, Verdict.HOLDS), (1000, Verdict.UNDECIDED)])
+def test_nodes_get_the_time_to_recover_only_once(outage: int, verdict: Verdict) -> None:
+    class Unavailable(Gossip):
+        interval, seconds = SECOND, 0
+
+        def tick(self) -> None:
+            self.seconds += 1
+
+        def on_txn(self, message: Json) -> None:
+            if self.seconds < outage:
+                self.send(message["src"], "error", code=11, in_reply_to=message["body"]["msg_id"])
+                return
+            results = []
+            for function, key, value in message["body"]["txn"]:
+                if function == "w":
+                    registers[key] = value
+                results.append([function, key, registers.get(key)])
+            self.reply(message, txn=results)
+
+    registers: dict[int, int] = {}
+    run = FakeHost(Unavailable).run(PARTITION, CALL, workload="txn-rw-register")
+    assert bool(run.recovery_doubts) == (verdict is Verdict.UNDECIDED)
+    assert check_run(run, find_workload("txn-rw-register")).verdict is verdict
+    assert run.simulated_time < 40 * SECOND
+
+
 def test_final_reads_are_counted_but_test_nothing_alone() -> None:
     run = FakeHost(Gossip).run(workload="broadcast")
     assert run.outcomes == {"read": {"ok": 3, "failed": 0, "unknown": 0}}

@@ -18,7 +18,7 @@ from dscheck.simulation.world import World
 
 _RETRY_INTERVAL: Final = 100 * MILLISECOND
 _OVERTIME: Final = 2 * SECOND
-"""The time for further final reads, where the read of one node is enough."""
+"""The time for further final reads, where the read of one node is enough, or none can be expected."""
 _MAX_EXTENSIONS: Final = 10
 """A step or final read may consist of many requests, so it gets the time limit this many times."""
 _STALE_SERVICE: Final = (
@@ -43,7 +43,7 @@ class Recovery:
         self._settle = world.settings.settle + nemesis.max_clock_offset
         self._earlier_successes = self._count_successes(nemesis.last_heal_line)
         self._start = 0
-        self._has_stale_reads = False
+        self._has_probed = self._has_stale_reads = False
 
     def run(self) -> Account:
         """Raises RunEnded if a node hangs."""
@@ -57,6 +57,7 @@ class Recovery:
             self._finish()
         if not reads_first or self._list_nodes_to_probe():
             self._probe()
+            self._has_probed = True
             self._finish()
         return self._build_account()
 
@@ -125,7 +126,7 @@ class Recovery:
 
     def _read_every_node(self) -> None:
         self._clients.reset_final_reads()
-        end = self._events.now + self._timeout
+        end = self._events.now + (_OVERTIME if self._has_failed_to_recover() else self._timeout)
         while self._events.now < end and self._clients.is_idle:
             for name in self._list_unread():
                 self._clients.start_final_read(name)
@@ -135,6 +136,11 @@ class Recovery:
             if self._has_read_enough() and not (self._list_silent_nodes() or self._list_unresponsive()):
                 end = min(end, self._events.now + _OVERTIME)
             self._events.advance(5 * _RETRY_INTERVAL)
+
+    def _has_failed_to_recover(self) -> bool:
+        """Whether the nodes are active, but no call has succeeded in all of their time to recover."""
+        has_timed_out = self._has_probed and self._had_faults and not self._list_silent_nodes()
+        return has_timed_out and self._count_successes() == self._earlier_successes
 
     def _has_read_enough(self) -> bool:
         """Replicas that converge must all be read. Otherwise a node may refuse clients, like a follower."""
