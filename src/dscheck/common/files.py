@@ -73,6 +73,8 @@ def back_up(file: Path, replacement: Path) -> Path | None:
 
 def check_writable(file: Path) -> None:
     """Raise OSError unless a file can be created and written in the folder of `file`."""
+    with suppress(FileNotFoundError):
+        file.stat()  # fails for a loop of symbolic links, which `resolve` accepts since Python 3.13
     temp = _create_temp(file.resolve().parent, file.suffix)
     try:
         temp.write_bytes(bytes(4096))  # a full disk still allows creating empty files

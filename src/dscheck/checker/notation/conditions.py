@@ -37,7 +37,7 @@ def _is_never_false(value: object) -> bool:
     """Return whether the value is truthy because of its form, regardless of the state."""
     if type(value) in (tuple, list, set, frozenset):
         return _holds_conditions(value)
-    is_inverted = type(value) is int and value in (~False, ~True)
+    is_inverted = type(value) is int and value in (-1, -2)  # ~False and ~True, which Python 3.12 deprecates
     return is_inverted or callable(value) or isinstance(value, (Awaitable, Iterator))
 
 
