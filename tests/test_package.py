@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from importlib.machinery import EXTENSION_SUFFIXES
+from importlib import import_module
+from importlib.machinery import EXTENSION_SUFFIXES, SourceFileLoader
 from importlib.metadata import entry_points, version
 from importlib.util import find_spec
 from pathlib import Path
@@ -50,6 +51,11 @@ def test_top_level_symlinks_are_never_imported(tmp_path: Path) -> None:
     loaded = set(done.stdout.split())
     assert "dscheck.checker.notation" in loaded
     assert loaded.isdisjoint({"models", "checker", "histories"})
+
+
+def test_pytest_does_not_compile_the_package_again() -> None:
+    """It would, to rewrite the assertions of a package that has a plugin."""
+    assert type(import_module("dscheck.checker.search.explore").__loader__) is SourceFileLoader
 
 
 def test_the_command_is_installed() -> None:

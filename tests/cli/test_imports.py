@@ -52,7 +52,7 @@ OPTIONAL = (
         ("graph two_phase_commit --nodes 1 --dot /dev/null", ("numpy", "z3", *HISTORIES)),
         ("models", (*HEAVY, *PICTURES, *HISTORIES)),
         ("prove voting --nodes 2", ("numpy", "networkx", *HISTORIES)),
-        ("verify run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS)),
+        ("verify run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, "asyncio")),
         ("stats run.jsonl", (*HEAVY[1:], *PICTURES, *MODELS, "dscheck.consistency")),
     ],
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import contextmanager
 from copy import deepcopy
 from pathlib import Path
 from unittest.mock import patch
@@ -14,6 +15,7 @@ from dscheck import DscheckError, explore, replay
 from dscheck.checker import stored as stored_formats
 from dscheck.checker.search.checkpoint import CheckpointError
 from dscheck.cli.loading import load, mutant_of
+from dscheck.common.version import version
 from dscheck.sweep.runner import LocalRunner
 from house import ROOT
 
@@ -73,12 +75,12 @@ def test_a_damaged_file_is_named_and_left_alone(stored):
 
 def test_a_newer_version_is_refused(stored):
     file, command = stored
-    name, version = json.loads(file.read_bytes())["schema"].split("/")
+    name, number = json.loads(file.read_bytes())["schema"].split("/")
     file.write_text(json.dumps({"schema": f"{name}/7"}))
     done = dscheck(*command)
     assert done.exit_code == 4
     assert f"{file} has version 7 of" in done.output
-    assert f"up to version {version}: upgrade dscheck" in done.output
+    assert f"up to version {number}: upgrade dscheck" in done.output
 
 
 @pytest.mark.sampled(2)
@@ -117,16 +119,27 @@ def test_other_schemas_are_refused(schema):
         stored_formats.RESULT.check(schema, "x.json")
 
 
+@contextmanager
+def installed_as(number):
+    version.cache_clear()
+    try:
+        with patch("importlib.metadata.version", return_value=number):
+            assert version() == number
+            yield
+    finally:
+        version.cache_clear()
+
+
 def test_a_checkpoint_outlives_the_package_version(tmp_path):
-    with patch("importlib.metadata.version", return_value="0.0.1"):
+    with installed_as("0.0.1"):
         explore("two_phase_commit", states=5, checkpoint=tmp_path)
     assert explore("two_phase_commit", checkpoint=tmp_path).states == explore("two_phase_commit").states
 
 
 def test_a_sweep_folder_outlives_the_package_version(result, tmp_path):
     with patch.object(LocalRunner, "run", return_value=as_searched(result)) as run:
-        for version in ("0.0.1", "9.0.0"):
-            with patch("importlib.metadata.version", return_value=version):
+        for number in ("0.0.1", "9.0.0"):
+            with installed_as(number):
                 dscheck("sweep", "two_phase_commit", "--into", tmp_path)
     assert run.call_count == 1
 

@@ -96,16 +96,21 @@ class ForwardingImporter:
         sys.modules[module.__name__] = import_module(current_path(module.__name__))
 
 
-class ModelFinder:
-    """A finder for `sys.meta_path` that gives the catalogue's modules a `ModelLoader`."""
+class PackageFinder:
+    """A finder for `sys.meta_path` that gives the catalogue's modules a `ModelLoader`.
+
+    It finds the package's other modules too, ahead of pytest's finder. That one would ignore their bytecode,
+    and compile them again to rewrite their assertions, because dscheck has a pytest plugin.
+    """
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None = None, target: object = None
     ) -> ModuleSpec | None:
-        if not fullname.startswith("dscheck.models.") or "._" in fullname:
+        if not fullname.startswith("dscheck."):
             return None
         spec = PathFinder.find_spec(fullname, path)
-        if spec and isinstance(spec.loader, SourceFileLoader):
+        is_model = fullname.startswith("dscheck.models.") and "._" not in fullname
+        if is_model and spec and isinstance(spec.loader, SourceFileLoader):
             spec.loader = ModelLoader(fullname, spec.loader.path)
         return spec
 
@@ -122,4 +127,4 @@ class ModelLoader(SourceFileLoader):
 
 def install() -> None:
     """Put the hooks first: the standard finder would load a second copy of a moved package's modules."""
-    sys.meta_path[:0] = [ForwardingImporter(), ModelFinder()]
+    sys.meta_path[:0] = [ForwardingImporter(), PackageFinder()]

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from functools import cache
 
+
+@cache  # each lookup scans the folders of sys.path
 def version() -> str:
     """Return the installed version, or `unknown` in a checkout that is not installed."""
     from importlib import metadata  # slow to import, and seldom needed

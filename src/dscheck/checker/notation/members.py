@@ -36,6 +36,9 @@ def list_members(cls: type) -> list[tuple[type, str, Any]]:
 def with_subclasses(roots: Iterable[type[T]]) -> list[type[T]]:
     """Return the classes and all their subclasses, each once, in breadth-first order."""
     classes = list(dict.fromkeys(roots))
+    seen = set(classes)
     for cls in classes:  # the list is also the queue
-        classes += [subclass for subclass in cls.__subclasses__() if subclass not in classes]
+        new = [subclass for subclass in cls.__subclasses__() if subclass not in seen]
+        classes += new
+        seen.update(new)
     return classes

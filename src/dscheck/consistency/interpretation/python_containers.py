@@ -12,9 +12,8 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.interpretation.function_names import rename_functions
-from dscheck.histories.capture.known_classes import INITIAL_ENTRY
 from dscheck.histories.capture.options import Excuse
-from dscheck.histories.capture.watched_calls import MEMBERSHIP, iter_watched
+from dscheck.histories.capture.watched_calls import INITIAL_ENTRY, MEMBERSHIP, iter_watched
 from dscheck.histories.history import History, renumber_positions, select_rows
 from dscheck.histories.values import NIL
 

@@ -18,8 +18,6 @@ _SEMAPHORES: Final = (
 _PRIORITY_QUEUES: Final = (queue.PriorityQueue, asyncio.PriorityQueue)
 _QUEUES: Final = (queue.Queue, queue.LifoQueue, asyncio.Queue, asyncio.LifoQueue, *_PRIORITY_QUEUES)
 _MAPPINGS: Final = (dict, OrderedDict, UserDict, Counter, defaultdict)
-INITIAL_ENTRY: Final = "(initial entry)"
-"""The method of the `put` that is recorded for an entry which a mapping had before it was watched."""
 
 
 def infer_header(target: Any) -> dict[str, Any]:

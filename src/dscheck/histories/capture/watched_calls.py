@@ -25,6 +25,8 @@ FIELD: Final = "x-watch"
 KEY: Final = "key"
 MEMBERSHIP: Final = "__contains__"
 """The function that is recorded for the operator `in`."""
+INITIAL_ENTRY: Final = "(initial entry)"
+"""The method of the `put` that is recorded for an entry which a mapping had before it was watched."""
 _MARKER: Final = f'"{FIELD}"'.encode()
 
 

@@ -205,7 +205,8 @@ def _iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterato
             inner = list(vars(value).values())
             yield partial(type.__setattr__, value), vars(value).items()
         elif cls is FunctionType and not str(value.__globals__.get("__name__")).startswith("dscheck."):
-            yield partial(setattr, value), [("__defaults__", value.__defaults__)]
+            if value.__defaults__:
+                yield partial(setattr, value), [("__defaults__", value.__defaults__)]
             if value.__kwdefaults__:
                 yield value.__kwdefaults__.__setitem__, value.__kwdefaults__.items()
             for cell in value.__closure__ or ():

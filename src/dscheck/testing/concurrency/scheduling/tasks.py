@@ -116,6 +116,8 @@ class ScheduledLoop(asyncio.BaseEventLoop):
             finally:
                 self._thread_id = None
                 asyncio._set_running_loop(outer_loop)
+                for task in self.tasks:
+                    asyncio._unregister_task(task)  # or each later `all_tasks` would scan it again
 
     def _cancel_tasks(self) -> None:
         pending: list[asyncio.Task[Any]] = []
