@@ -16,10 +16,10 @@ CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", 
 
 
 def needs_browser(test):
-    """Mark a test that renders a page; .ci/run sets DSCHECK_BROWSER, so that nothing is skipped there."""
+    """Skip a test without a browser; .ci/run sets DSCHECK_BROWSER, so that nothing is skipped there."""
     is_missing = CHROMIUM is None and not os.environ.get("DSCHECK_BROWSER")
     reason = "Chromium is not installed (set DSCHECK_BROWSER=1 to fail instead)"
-    return pytest.mark.slow(pytest.mark.skipif(is_missing, reason=reason)(test))
+    return pytest.mark.skipif(is_missing, reason=reason)(test)
 
 
 def screenshot(page: str, folder: Path, *, dark: bool = False, size: tuple[int, int] = (1200, 900)) -> Pixels:

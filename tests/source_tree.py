@@ -59,12 +59,12 @@ def list_modules() -> dict[str, Path]:
 
 def iter_imports(path: Path, *, for_types: bool) -> Iterator[str]:
     """Yield the dscheck modules that a file imports; with `for_types`, also those under TYPE_CHECKING."""
-    only_types = {
-        id(node) for test in ast.walk(parse_file(path)) if is_for_types(test) for node in ast.walk(test)
-    }
-    for node in ast.walk(parse_file(path)):
-        if for_types or id(node) not in only_types:
-            yield from iter_imported_modules(path, node)
+    todo: list[ast.AST] = [parse_file(path)]
+    while todo:
+        node = todo.pop()
+        yield from iter_imported_modules(path, node)
+        if for_types or not is_for_types(node):
+            todo += (child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr))
 
 
 def is_for_types(node: ast.AST) -> bool:

@@ -73,6 +73,8 @@ def test_no_other_code_makes_the_verdict_holds():
     for name, path in list_modules().items():
         if name == "dscheck.common.account" or name.startswith("dscheck.consistency."):
             continue
+        if "HOLDS" not in path.read_text("utf-8"):
+            continue
         allowed = (ast.Compare, ast.MatchValue, ast.Dict)
         compared = {
             inner

@@ -33,7 +33,6 @@ from markdown_examples import (
     parse_blocks,
     parse_commands,
 )
-from simulation.conftest import needs_supervisor  # noqa: F401 - a fixture
 from source_tree import ROOT, list_files
 
 DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
@@ -41,6 +40,7 @@ SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
     *("first-log", "first-adapter", "follow", "mutate", "first-simulation"),
+    *("symmetry", "any-log", "properties", "random-walks", "views", "index", "notation"),
 }
 
 

@@ -118,10 +118,17 @@ def test_each_readme_command_makes_and_uses_an_environment(tmp_path: Path, numbe
     assert (done.returncode, done.stdout) == (0, f"pip\n{program}\n"), done.stderr
 
 
-@pytest.mark.parametrize("file", [".ci/run", ".github/workflows/test.yml"])
-def test_ci_runs_the_test_command_of_the_readme(file: str) -> None:
+def test_ci_runs_the_test_command_of_the_readme() -> None:
     _, test_command = list_readme_commands()
-    assert test_command in (ROOT / file).read_text("utf-8")
+    assert test_command in (ROOT / ".ci/run").read_text("utf-8")
+    assert "'.ci/run'" in (ROOT / ".github/workflows/test.yml").read_text("utf-8")
+
+
+def test_the_full_check_lists_its_areas_if_one_is_unknown() -> None:
+    done = subprocess.run(["bash", ROOT / ".ci/full", "search", "serach"], capture_output=True, text=True)
+    assert done.returncode == 2
+    assert 'there is no area "serach"' in done.stderr
+    assert {"search", "documents"} <= set(done.stderr.split())
 
 
 def test_an_environment_in_the_checkout_is_not_taken_for_source(

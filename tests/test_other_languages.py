@@ -23,7 +23,7 @@ COMMANDS = {
 FILES = {"go": "main.go", "java": "Record.java", "javascript": "main.js", "rust": "main.rs"}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("language", COMMANDS)
 def test_recorders_in_other_languages(language: str, tmp_path: Path) -> None:
     commands = [command.split() for command in COMMANDS[language]]

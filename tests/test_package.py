@@ -18,6 +18,7 @@ from source_tree import PACKAGE, list_files, list_modules
 INSTALLED = Path(dscheck.__file__).parent
 
 
+@pytest.mark.slow
 def test_all_source_files_are_installed() -> None:
     """Every source file, the marker for type checkers and the engine's stub are there, unchanged."""
     shipped = [*list_files(".py", "src/dscheck"), PACKAGE / "py.typed", PACKAGE / "_engine.pyi"]
@@ -63,6 +64,7 @@ def test_the_command_is_installed() -> None:
     assert script.value == "dscheck.cli:main"
 
 
+@pytest.mark.slow
 def test_python_m_dscheck_runs_the_command(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "dscheck", "--version"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)

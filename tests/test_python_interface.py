@@ -17,6 +17,7 @@ STALE = [("ann", "write", 1), ("ann", "write", 2), ("bob", "read", None, 1)]
 FRESH = [*STALE[:2], ("bob", "read", None, 2)]
 
 
+@pytest.mark.slow
 def test_result_is_truthy_only_if_it_holds() -> None:
     undecided = explore("raft", nodes=3, states=10)
     wrong = [explore("lost_update:NoValidation"), verify(STALE), undecided]
@@ -48,6 +49,7 @@ class Operation:
     returned: int | None = None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("history", [STALE, FRESH])
 def test_a_history_may_be_plain_python(history: list[tuple[Any, ...]], tmp_path: Path) -> None:
     expected = verify(history).verdict

@@ -95,6 +95,8 @@ def test_paths_and_commands_are_not_broken(whole: str) -> None:
     ]
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("command", COMMANDS)
 def test_a_report_fits_80_columns_and_its_json_has_the_header(
     command: str, monkeypatch: pytest.MonkeyPatch
@@ -113,6 +115,7 @@ def test_a_pipe_gets_each_fact_on_one_line() -> None:
     assert max(map(len, dscheck("stats", "run.csv").output.splitlines())) > 80
 
 
+@pytest.mark.slow
 def test_the_page_of_a_model_that_holds_lists_its_properties() -> None:
     dscheck("explore", "raft", "--depth", 3, "--html", "page.html")
     assert "election_safety<td>@always<td>holds up to depth 3" in Path("page.html").read_text("utf-8")

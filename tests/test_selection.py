@@ -1,4 +1,4 @@
-"""The quick selection of conftest.py, in a small project of its own."""
+"""The tiers of tiers.py, in a small project of its own."""
 
 from __future__ import annotations
 
@@ -21,39 +21,53 @@ def test_quick(): assert True
 def test_slow(): assert True
 
 @pytest.mark.slow
-def test_slow_too(): assert True
+@pytest.mark.exhaustive
+def test_long(): assert True
 
-@pytest.mark.sampled(3)
-@pytest.mark.parametrize("case", range(4))
-def test_many(case): assert case < 4
+@pytest.mark.server
+@pytest.mark.parametrize("case", [0, pytest.param(1, marks=pytest.mark.smoke)])
+def test_server(case): assert case < 2
+
+@pytest.mark.sampled(3, ci=2)
+@pytest.mark.parametrize("case", range(6))
+def test_many(case): assert case < 6
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize("case", range(2))
+def test_both(case): assert case < 2
 """
-ENDING = "This was the quick selection; `pytest --thorough` runs {}."
+QUICK = "quick many[0] many[3]"
+CI = "slow server[1] many[2] many[4] both[0]"
+FULL = "long server[0] many[1] many[5] both[1]"
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
-    ("arguments", "passed", "left"),
+    ("arguments", "passed", "ending"),
     [
-        ("-n0", 3, "4 more tests"),
-        ("-n2", 3, "4 more tests"),
-        ("-n0 -k many", 2, "2 more tests"),
-        ("-n0 --thorough", 7, None),
-        ("tests/test_some.py::test_slow", 1, None),
-        ("tests/test_some.py::test_many[1]", 1, None),
-        ("-n1 tests/test_some.py::test_many tests/test_some.py::test_slow", 5, None),
+        ("-n2", QUICK, "quick selection; `pytest --thorough` runs 10 more tests."),
+        ("-n0 -k many", "many[0] many[3]", "quick selection; `pytest --thorough` runs 4 more tests."),
+        ("-n0 --ci", CI, "CI selection; `pytest --thorough` runs 5 more tests."),
+        ("-n0 --ci -k both", "both[0]", "CI selection; `pytest --thorough` runs 1 more test."),
+        ("-n0 --thorough", f"{QUICK} {CI} {FULL}", None),
+        ("tests/test_some.py::test_slow", "slow", None),
+        ("tests/test_some.py::test_many[1]", "many[1]", None),
+        ("-n1 tests/test_some.py::test_both tests/test_some.py::test_long", "both[0] both[1] long", None),
     ],
 )
-def test_what_needs_thorough_is_deselected_and_counted(
-    tmp_path: Path, arguments: str, passed: int, left: str | None
+def test_each_case_runs_in_its_tier_and_later_ones_are_counted(
+    tmp_path: Path, arguments: str, passed: str, ending: str | None
 ) -> None:
     (tmp_path / "tests").mkdir()
     (tmp_path / "tests/test_some.py").write_text(TESTS)
-    for name in ("pyproject.toml", "tests/conftest.py"):
+    for name in ("pyproject.toml", "tests/conftest.py", "tests/tiers.py"):
         shutil.copy(ROOT / name, tmp_path / name)
-    command = [sys.executable, "-m", "pytest", *arguments.split()]
+    command = [sys.executable, "-m", "pytest", "-rp", *arguments.split()]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout
-    assert re.search(rf"^{passed} passed(, \d deselected)? in ", output, re.MULTILINE), output
-    if left is None:
-        assert "quick selection" not in output
+    assert sorted(re.findall(r"^PASSED \S+::test_(\S+)", output, re.MULTILINE)) == sorted(passed.split())
+    if ending is None:
+        assert "selection" not in output
     else:
-        assert output.splitlines()[-1] == ENDING.format(left)
+        assert output.splitlines()[-1] == f"This was the {ending}"

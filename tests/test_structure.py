@@ -107,6 +107,7 @@ def test_no_module_imports_a_higher_layer() -> None:
     assert_no_violations(wrong)
 
 
+@pytest.mark.slow
 def test_models_need_only_the_notation() -> None:
     allowed = ("dscheck.checker.notation", "dscheck.specifications", "dscheck.models")
     wrong = [

@@ -24,7 +24,7 @@ SEARCHES = [row for row in ROWS if row[1][0] == "explore" and not row[2].startsw
 """Without the fallacies, which test_documents.py runs."""
 
 
-@pytest.mark.sampled(41)
+@pytest.mark.sampled(80, ci=11)
 @pytest.mark.parametrize(("arguments", "violated"), [pytest.param(*r[1:], id=r[1][3]) for r in SEARCHES])
 def test_search_violates_the_listed_property(arguments: list[str], violated: str) -> None:
     result = dscheck(*arguments)
@@ -50,6 +50,7 @@ def test_counterexample_shows_the_claim(topic: str, evidence: list[str]) -> None
     assert [text for text in evidence if text not in output] == []
 
 
+@pytest.mark.slow
 def test_histories_get_the_listed_verdicts(tmp_path: Path) -> None:
     session = Session(PAGE, tmp_path)
     for block in parse_blocks(PAGE):

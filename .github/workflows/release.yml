@@ -14,6 +14,8 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+    with:
+      full: true
 
   build:
     strategy:

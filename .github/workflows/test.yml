@@ -1,35 +1,32 @@
-# Runs the tests on every push and pull request. The release workflow calls it before it publishes.
+# Runs .ci/run on every push and pull request, and .ci/full every night. The release workflow calls it for .ci/full.
 name: test
 
 on:
   push:
     branches: ["**"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_call:
+    inputs:
+      full:
+        description: Run .ci/full instead of .ci/run.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
 
 jobs:
-  readme:
+  test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with:
-          python-version: "3.11"
-      - run: python3 -m venv .venv && . .venv/bin/activate && pip install '.[test]' && pytest
-
-  thorough:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: ${{ (inputs.full || github.event_name == 'schedule') && 120 || 30 }}
     container:
-      image: rust:1-bookworm # .ci/run installs Debian's database servers
+      image: rust:1-bookworm # the scripts install Debian's packages
       options: --privileged --init # the tests create network namespaces, and leave orphans to be reaped
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install -y python3-dev python3-venv
       - run: rustup component add clippy rustfmt
-      - run: .ci/run
+      - run: ${{ (inputs.full || github.event_name == 'schedule') && '.ci/full' || '.ci/run' }}

@@ -115,6 +115,7 @@ def test_completion_works_in_bash(tmp_path: Path) -> None:
     assert done.stdout == "--nodes --no-deadlock --no-layers --no-progress\n", done.stderr
 
 
+@pytest.mark.slow
 def test_commands_are_completed_without_importing_them() -> None:
     call = "ShellComplete(main, {}, 'dscheck', '').get_completions([], '')"
     script = (

@@ -79,6 +79,7 @@ def conform(bug: str, *options: str):
     return dscheck("conform", "conform_lock.py", "--walks", "3", *options, "--", *program)
 
 
+@pytest.mark.slow
 def test_correct_program_passes_with_its_account() -> None:
     result = conform("", "--allows", "--strict", "--json", "result.json")
     assert result.exit_code == 0, result.output
@@ -87,7 +88,7 @@ def test_correct_program_passes_with_its_account() -> None:
     assert saved["covered"][0] == {"kind": "actions", "covered": 2, "total": 2, "is_total_exact": True}
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "code", "texts"),
     [
@@ -127,7 +128,6 @@ def test_failures_are_reported_as_what_they_are(bug: str, code: int, texts: list
     assert code != 1 or "<b>no" not in Path("page.html").read_text()
 
 
-@pytest.mark.slow
 def test_hang_is_undecided_and_ends_the_program_and_its_children(monkeypatch: pytest.MonkeyPatch) -> None:
     """The clock jumps once the program has a child, which holds a lock for as long as either lives."""
     ticks = count(1)
@@ -227,12 +227,14 @@ def test_json_stands_for_a_value(value: object, same: object, different: object)
     assert not matches(value, different)
 
 
+@pytest.mark.slow
 def test_a_failure_at_the_exit_is_a_warning() -> None:
     result = conform("import atexit; atexit.register(os._exit, 66)", "--strict")
     assert result.exit_code == 3
     assert "exited with status 66 at the end of its input" in result.output
 
 
+@pytest.mark.slow
 def test_guards_without_any_answer_are_left_out() -> None:
     result = conform("if op == 'allows' and name == 'release': reply = {'allows': None}", "--allows")
     assert "the guards of release (the adapter never said whether it allows them)" in result.output

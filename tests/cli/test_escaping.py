@@ -154,7 +154,7 @@ def test_model_texts_are_escaped(here: Path) -> None:
     ast.parse(as_test.output)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_output_survives_an_ascii_terminal(here: Path) -> None:
     line = {"process": "Zoë ✓", "f": "read", "key": "ключ", "result": 1, "call": 0, "return": 1}
     (here / "run.jsonl").write_text(json.dumps(line) + "\n", "utf-8")

@@ -98,7 +98,8 @@ def backups() -> list[bytes]:
     return [path.read_bytes() for path in sorted(Path().glob(".*.bak"))]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(
     "command", slow_except(OPTIONS, BROKEN, "verify client1.jsonl", "stats client1.jsonl")
 )
@@ -121,6 +122,7 @@ def test_each_option_refuses_a_history_and_replaces_its_own_output(command: str)
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("kind", slow_except(USER_FILES, "history"))
 def test_user_files_are_refused(kind: str) -> None:
     Path("mine").write_bytes(USER_FILES[kind])
@@ -149,6 +151,7 @@ def test_a_forgotten_target_is_refused() -> None:
     assert backups() == []
 
 
+@pytest.mark.slow
 def test_output_of_another_kind_is_not_replaced() -> None:
     run("convert client1.jsonl converted.jsonl")
     assert_refused("verify --json converted.jsonl client2.jsonl")
@@ -156,7 +159,7 @@ def test_output_of_another_kind_is_not_replaced() -> None:
     assert_refused("verify --html saved.json client2.jsonl")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [
@@ -177,7 +180,7 @@ def test_a_saved_counterexample_is_replaced_only_by_explore(command: str) -> Non
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_output_is_replaced_only_by_one_of_the_same_schema() -> None:
     """All traces have one schema of page and diagram, and all JUnit reports have one schema."""
     run(f"{BROKEN} --json saved.json")
@@ -225,6 +228,8 @@ def test_an_empty_file_is_replaced(command: str) -> None:
     assert backups() == []
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "name", slow_except([format.name for format in formats() if format.writes], "jsonl", "csv")
 )

@@ -37,7 +37,7 @@ class Hidden(Model):
 """
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(13)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -121,6 +121,7 @@ def test_json_output_has_the_verdict(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == [file]
 
 
+@pytest.mark.slow
 def test_json_is_written_atomically(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object, **__: object) -> None:
         raise OSError(28, "No space left on device")
@@ -204,6 +205,7 @@ def test_misuse_of_the_notation_is_reported_with_its_location(tmp_path: Path) ->
     assert result.stderr.startswith(f"{file}, line 13, in count: c1.y = ...: `y` is not a variable")
 
 
+@pytest.mark.slow
 def test_colours_respect_the_terminal_and_no_color(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("NO_COLOR", raising=False)
     args = ("explore", "two_phase_commit")
@@ -271,6 +273,7 @@ def test_diagrams_need_a_trace_and_a_page_does_not(tmp_path: Path) -> None:
     assert "was not written: there is no trace to render" in done.output
 
 
+@pytest.mark.slow
 def test_symmetry_reports_the_reduction_or_why_it_is_impossible() -> None:
     args = ("explore", "two_phase_commit", "--nodes", 4, "--symmetry")
     output = dscheck(*args, "on", "--property", "consistent").stdout

@@ -55,6 +55,7 @@ def test_states_show_their_variables(tmp_path: Path) -> None:
     assert states[-1] == ["24", "✕ never_above", "c1.height = 4", "c2.height = 4"]
 
 
+@pytest.mark.slow
 def test_large_states_are_truncated(tmp_path: Path) -> None:
     file = tmp_path / "graph.svg"
     dscheck("graph", "raft", "--depth", "2", "--svg", file)
@@ -78,6 +79,7 @@ def test_networkx_reads_the_graphml(tmp_path: Path) -> None:
     assert "prepare(rm1)" in {label for *_, label in graph.edges(data="label")}
 
 
+@pytest.mark.slow
 def test_a_large_graph_is_refused() -> None:
     result = dscheck("graph", "raft")
     assert result.exit_code == 4

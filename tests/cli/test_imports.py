@@ -43,6 +43,7 @@ OPTIONAL = (
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("command", "forbidden"),
     [

@@ -27,6 +27,7 @@ def test_bare_raft_names_commands_that_finish_before_it_searches(monkeypatch: py
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("arguments", [line for one in FEASIBLE.values() for line in one["explore"]])
 def test_suggested_search_finishes(arguments: str) -> None:
     assert dscheck("explore", *arguments.split()).exit_code == 0

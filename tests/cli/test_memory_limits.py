@@ -62,8 +62,9 @@ def test_symbolic_search_fits_where_its_usual_stack_does_not(tmp_path):
     assert done.returncode == 0, done.stderr
 
 
-@on_linux
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
+@on_linux
 @pytest.mark.parametrize(
     ("command", "mebibytes"), [("verify", 60), ("verify", 95), ("verify", 150), ("stats", 150)]
 )

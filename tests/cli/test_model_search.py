@@ -58,16 +58,18 @@ TERMS = {
 }
 
 
-@pytest.mark.sampled(48)
+@pytest.mark.sampled(48, ci=5)
 @pytest.mark.parametrize(("term", "model"), TERMS.items())
 def test_standard_term_finds_its_model(term: str, model: str) -> None:
     assert model in [match.name for match in search_models(term)]
 
 
+@pytest.mark.slow
 def test_acronym_is_no_prefix() -> None:
     assert "bulkhead" in [match.name for match in search_models("occ")], "it matches occupies"
     assert "bulkhead" not in [match.name for match in search_models("OCC")]
 
 
+@pytest.mark.slow
 def test_phrase_ranks_above_its_separate_words() -> None:
     assert {match.name for match in search_models("write skew")[:2]} == {"isolation", "snapshot_isolation"}

@@ -27,6 +27,7 @@ def test_describes_a_model() -> None:
     assert "112,948, up to depth 9" in output
 
 
+@pytest.mark.slow
 def test_mutant_defaults_to_the_parameters_that_expose_it() -> None:
     mutant = ("explore", "split_brain", "--mutant", "StaleQuorumSize")
     assert dscheck(*mutant).exit_code == 1
@@ -39,7 +40,7 @@ def test_describes_a_model_in_a_file() -> None:
     assert result.output.splitlines()[:2] == ["Stuck", "  A climber above the top cannot come down."]
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "model", "mutant"),
     [

@@ -66,6 +66,7 @@ def door(tmp_path: Path) -> Path:
     return tmp_path / "door.py"
 
 
+@pytest.mark.slow
 def test_survivor_is_listed_and_fails_the_command(door: Path) -> None:
     result = dscheck("mutate", door, "--jobs", 5, "--workers", 1)
     assert result.exit_code == 1
@@ -124,6 +125,7 @@ def test_json_and_html_can_be_written_twice(door: Path, tmp_path: Path) -> None:
     assert "\x1b" not in page
 
 
+@pytest.mark.slow
 def test_violated_original_is_shown() -> None:
     result = dscheck("mutate", "lease_lock", "--mutant", "ClaimsMutualExclusion")
     assert result.exit_code == 1
@@ -131,6 +133,7 @@ def test_violated_original_is_shown() -> None:
     assert "  7  on_lease" in result.stdout
 
 
+@pytest.mark.slow
 def test_progress_counts_mutants(door: Path) -> None:
     assert "1 of 2 mutants" in dscheck("mutate", door, "--progress").stderr
 

@@ -42,6 +42,7 @@ def test_continuation_lines_are_indented(
     assert capsys.readouterr().out.splitlines() == lines
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     "command",
     [

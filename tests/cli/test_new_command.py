@@ -11,7 +11,8 @@ from dscheck import models
 from dscheck.checker.catalogue import text_of
 
 
-@pytest.mark.sampled(38)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("source", models.names())
 def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> None:
     file = tmp_path / "my_protocol.py"

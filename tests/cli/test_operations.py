@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from command import dscheck
 
 
@@ -27,6 +29,7 @@ def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> N
     assert again.output.splitlines()[-4:] == lines[-4:]
 
 
+@pytest.mark.slow
 def test_consistency_properties_can_be_selected() -> None:
     assert dscheck("explore", "single_copy_register", "--property", "atomic").exit_code == 0
     assert dscheck("explore", "quorum_register", "--mutant", "NoReaderCache").exit_code == 1

@@ -71,6 +71,7 @@ def test_generated_test_fails_until_the_model_is_fixed(saved: Path) -> None:
     assert dscheck("replay", saved, "--as-test").exit_code == 4, "there is no violation left to test"
 
 
+@pytest.mark.slow
 def test_step_mode_moves_forwards_and_backwards(saved: Path) -> None:
     done = popen("replay", saved, "--step", stdin=subprocess.PIPE)
     output, _ = done.communicate("\ns\nwhat\n\n\nb\nb\n")
@@ -95,6 +96,7 @@ def test_writes_diagrams(saved: Path) -> None:
     assert dscheck("replay", saved, "--html", saved.parent / "nowhere" / "page.html").exit_code == 2
 
 
+@pytest.mark.slow
 def test_replays_a_catalogue_mutant(tmp_path: Path) -> None:
     file = tmp_path / "saved.json"
     dscheck("explore", "two_phase_commit", "--mutant", "CommitsOnMajority", "--json", file)
@@ -104,6 +106,7 @@ def test_replays_a_catalogue_mutant(tmp_path: Path) -> None:
     assert "  step 5: commit(tm1) is not enabled" in result.output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("change", "message"),
     [

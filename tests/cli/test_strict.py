@@ -127,6 +127,7 @@ def test_the_opposite_keywords_are_refused(call):
         call(strict=True, allow_vacuous=True)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_explore_is_undecided_after_a_warning(engine):
     assert dscheck("explore", "bits.py:Idle", "--engine", engine).exit_code == 0
@@ -153,6 +154,7 @@ def test_a_model_keeps_its_parameter():
     assert prove(Checked, strict=True).params == {"strict": True}
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("first", "second", "status"),
     [
@@ -223,7 +225,7 @@ class Cell:
         return self.value
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_concurrency_test_fails_if_a_method_always_raises():
     size = {"clients": 2, "calls": 2, "schedules": 3}
     linearizable(lambda: Cell(), **size)()

@@ -22,7 +22,7 @@ from dscheck.sweep.runner import ClusterRunner, Job
 FILE = Path(ladder_models.__file__)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_every_combination_is_searched() -> None:
     result = dscheck("sweep", "two_phase_commit", "raft", "--nodes", "1..2", "--terms", "1,2", "--depth", 3)
     heading, *rows = result.stdout.partition("\nwarning: ")[0].splitlines()
@@ -35,6 +35,7 @@ def test_every_combination_is_searched() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("code", "message", "args"),
     [
@@ -94,6 +95,7 @@ def test_ctrl_c_ends_all_searches(tmp_path: Path) -> None:
     assert len(list(tmp_path.iterdir())) == 1
 
 
+@pytest.mark.slow
 def test_no_search_outlives_a_sweep_that_is_killed(tmp_path: Path) -> None:
     model, lock = tmp_path / "endless.py", tmp_path / "lock"
     model.write_text(f"""
@@ -115,7 +117,6 @@ class Endless(dscheck.Model):
         assert file.read() == "mine\n"
 
 
-@pytest.mark.slow
 def test_terminated_search_is_not_stored(tmp_path: Path) -> None:
     model, cache = tmp_path / "ended.py", tmp_path / "kept"
     model.write_text("""

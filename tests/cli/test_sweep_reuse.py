@@ -77,6 +77,7 @@ def prepare(project, kind):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("kind", READS)
 def test_a_changed_input_is_noticed(kind, project):
     name, after = prepare(project, kind)
@@ -107,7 +108,7 @@ def test_a_result_without_inputs_is_not_trusted_if_the_model_reads_other_files(p
     assert sweep() == (1, False)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_undecided_search_is_repeated(project):
     (project / "models/stock.py").write_text(MODEL.format("while True: pass"))
     assert sweep("--time", "0.01") == (3, False)

@@ -55,6 +55,7 @@ def test_dash_writes_to_standard_output(tmp_path: Path, monkeypatch: pytest.Monk
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_new_file_follows_the_umask_and_old_file_keeps_its_mode(tmp_path: Path) -> None:
     before = os.umask(0o027)
     try:

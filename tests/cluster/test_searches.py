@@ -56,7 +56,8 @@ class FailingCluster(Cluster):
         return super().gather(futures)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=11)
 @pytest.mark.parametrize(
     ("model", "options"),
     [
@@ -72,7 +73,7 @@ def test_catalogue_models_agree_with_a_local_search(model: str, options: dict[st
     assert search_json(model, cluster=Cluster(3), **options) == search_json(model, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @settings(suppress_health_check=SLOW_CHECKS, max_examples=scale_count(200))
 @given(
     programs(),
@@ -112,6 +113,7 @@ class RaisesAtGoal(Model):
         return 1 / (self.y - 3) < 0 and self.x == 3
 
 
+@pytest.mark.slow
 def test_a_repeated_batch_of_walks_does_not_keep_its_reached_goals() -> None:
     for seed in range(6):
         assert search_json(RaisesAtGoal, walks=700, seed=seed, cluster=Cluster(3)) == search_json(
@@ -143,6 +145,7 @@ class LateStep(Late):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("model", [Late, LateState, LateStep])
 def test_levels_that_take_several_rounds_agree(model: type[Model], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.checker.search.worker_pool.BATCH_STATES", 10_000)
@@ -152,7 +155,7 @@ def test_levels_that_take_several_rounds_agree(model: type[Model], monkeypatch: 
     assert search_json(model, depth=9, cluster=Cluster(2)) == local
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("model", ["two_phase_commit", "CommitsOnMajority"])
 def test_a_worker_may_be_lost_at_any_point(model: str) -> None:
     local = search_json(model)
@@ -165,7 +168,7 @@ def test_a_worker_may_be_lost_at_any_point(model: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("error", "message"),
     [

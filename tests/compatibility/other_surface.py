@@ -37,6 +37,8 @@ JSON_COMMANDS = {
     "sweep": ["sweep {inputs}/lamp.py:Lamp"],
     "matrix": ["matrix sqlite --times 1 --isolation deferred"],
     "run": ["record sqlite --for 0.2 --rate 50 --clients 2 --into run"],
+    "conformance": ["conform {inputs}/lamp.py:Lamp -- sh {inputs}/lamp_adapter.sh"],
+    "simulation": ["simulate echo --nodes 1 --runs 1 -- sh {inputs}/echo_node.sh"],
 }
 _DATA_KEYS = {"params", "actions", "counts", "start", "arguments", "values", "operations", "result"}
 """Objects whose keys are data, or which are listed as a format of their own."""
@@ -108,10 +110,11 @@ def _levels() -> list[str]:
 def json_fields(kind: str) -> Iterator[str]:
     """The fields that the sample commands of one kind write; nothing for a command that does not exist."""
     for command in JSON_COMMANDS[kind]:
-        arguments = [word.format(inputs=INPUTS) for word in command.split()]
+        name, *arguments = (word.format(inputs=INPUTS) for word in command.split())
         with TemporaryDirectory() as folder, chdir(folder):
             file = Path("run/run.json" if kind == "run" else "out.json")
-            CliRunner().invoke(main, arguments if kind == "run" else [*arguments, "--json", str(file)])
+            output = [] if kind == "run" else ["--json", str(file)]
+            CliRunner().invoke(main, [name, *output, *arguments])
             if file.exists():
                 yield from (f"{kind}{place}" for place in _fields(json.loads(file.read_bytes()), ""))
 

@@ -2,7 +2,9 @@
 
 With that release installed, and its source in CHECKOUT, run in `tests/`:
 
-    python -m compatibility.snapshot CHECKOUT compatibility/releases/NAME
+    env -i PATH=/usr/bin:/bin /path/to/python -m compatibility.snapshot CHECKOUT compatibility/releases/NAME
+
+The environment is cleared because the plan of a simulated run stores it.
 """
 
 from __future__ import annotations

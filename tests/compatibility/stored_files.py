@@ -44,6 +44,10 @@ _COMMANDS = [
     "explore {inputs}/variants.py:ProcessesDuplicates --json result-variant.json",
     "sweep ./lamp.py:Lamp --most 3,4 --into sweep",
     "record sqlite --for 0.2 --rate 50 --clients 2 --into run --verify",
+    "stats history-register.jsonl --json statistics.json",
+    "matrix sqlite --times 1 --isolation deferred --json matrix.json",
+    "conform ./lamp.py:Lamp --json conformance.json -- sh {inputs}/lamp_adapter.sh",
+    "simulate echo --nodes 1 --runs 1 --into simulated --json simulation.json -- sh {inputs}/echo_node.sh",
 ]
 
 
@@ -104,8 +108,13 @@ def answer(path: Path) -> Any:
                 table = _json("sweep", "./lamp.py:Lamp", "--most", "3,4", "--into", "sweep")
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
-            case "mutation" | "validation":  # nothing reads these, but their command may replace them
-                command = next(command for command in _COMMANDS if command.endswith(path.name))
+            case "simulated":
+                done = run("replay", path.name, "--", "sh", INPUTS / "echo_node.sh")
+                return {"exit_code": done.exit_code}
+            case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation":
+                # Nothing reads these, but their command may replace them.
+                shutil.copy(path.with_name("history-register.jsonl"), ".")
+                command = next(command for command in _COMMANDS if path.name in command.split())
                 done = run(*(word.format(inputs=INPUTS) for word in command.split()))
                 return {"exit_code": done.exit_code}
             case "proof":

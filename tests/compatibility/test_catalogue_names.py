@@ -25,7 +25,6 @@ def list_checked(result):
     return [str(checked.name) for checked in result.properties]
 
 
-@pytest.mark.sampled(8)
 @pytest.mark.parametrize("name", read_table())
 def test_each_former_name_is_an_alias_of_the_current_one(name):
     module = models.module(name)
@@ -73,6 +72,7 @@ def test_a_users_mutant_may_break_a_former_name():
     assert explore(IgnoresEvents).finding.name == IgnoresEvents.breaks == "converges"
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("name", ["is_news", "is_newer"])
 @pytest.mark.parametrize("place", ["subclass", "mixin", "patched subclass", "patched catalogue"])
 def test_an_override_is_called_under_either_name(name, place, monkeypatch):
@@ -200,7 +200,7 @@ def test_a_log_may_name_a_message_by_its_former_class():
     assert follow(Raft(nodes=2), log, hidden=hidden, max_hidden=6).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(120)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", counterexamples.list_names(RELEASE))
 def test_a_saved_counterexample_is_followed_to_its_end(name, tmp_path):
     saved = counterexamples.read(RELEASE, name)

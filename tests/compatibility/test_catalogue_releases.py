@@ -16,7 +16,7 @@ from dscheck.checker.notation.revisions import find_revision
 from dscheck.models import at_revision
 
 RELEASES = Path(__file__).with_name("releases")
-LATEST_REVISION = {"998f328": 1, "f25ede26": 2}
+LATEST_REVISION = {"998f328": 1, "f25ede26": 2, "ec7474ab": 2}
 RECORDS = {release: subclasses.read(RELEASES / release) for release in LATEST_REVISION}
 
 
@@ -29,7 +29,7 @@ def as_released(model, release):
     return at_revision(model, min(LATEST_REVISION[release], find_revision(model)))
 
 
-@pytest.mark.sampled(60)
+@pytest.mark.slow
 @each(checkpoints.list_names)
 def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp_path):
     folder = checkpoints.extract(RELEASES / release, name, tmp_path)
@@ -43,13 +43,14 @@ def test_a_checkpoint_resumes_with_the_result_of_a_new_search(release, name, tmp
     )
 
 
+@pytest.mark.slow
 def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     folder = checkpoints.extract(RELEASES / "998f328", "lamport_mutex", tmp_path)
     assert explore("lamport_mutex", states=2 * checkpoints.STATES, checkpoint=folder).stop == "states"
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(120)
+@pytest.mark.sampled(101)
 @each(counterexamples.list_names)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)
@@ -59,6 +60,7 @@ def test_a_counterexample_replays_step_by_step(release, name):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @each(subclasses.read)
 def test_a_subclass_has_the_same_states_and_its_overrides_are_called(release, name, tmp_path):
     record = RECORDS[release][name]
@@ -87,6 +89,7 @@ def test_the_counts_of_a_released_revision_stay_pinned():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @each(lambda folder: [name for name in RECORDS[folder.name] if not is_latest(folder.name, name)])
 def test_a_former_revision_has_the_counts_of_its_release(release, name):
     counts = sorted(RECORDS[release][name]["pinned"], key=lambda count: count["states"])

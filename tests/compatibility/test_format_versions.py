@@ -62,7 +62,7 @@ def update(file: Path, **fields) -> None:
     file.write_text(json.dumps({name: value for name, value in data.items() if fields.get(name, 1)}))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 def test_a_damaged_file_is_named_and_left_alone(stored):
     file, command = stored
     intact = file.read_bytes()
@@ -83,7 +83,7 @@ def test_a_newer_version_is_refused(stored):
     assert f"up to version {number}: upgrade dscheck" in done.output
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 def test_a_file_without_a_version_has_the_first(stored):
     file, command = stored
     expected = dscheck(*command).exit_code
@@ -130,6 +130,7 @@ def installed_as(number):
         version.cache_clear()
 
 
+@pytest.mark.slow
 def test_a_checkpoint_outlives_the_package_version(tmp_path):
     with installed_as("0.0.1"):
         explore("two_phase_commit", states=5, checkpoint=tmp_path)

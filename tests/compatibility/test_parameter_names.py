@@ -74,6 +74,7 @@ def test_only_the_original_flags_are_reserved(command):
     assert {"disk", "every", "checkpoint", "cluster", "symmetry"} <= set(LATER)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", [explore, prove])
 def test_later_keywords_go_to_the_model(function):
     lines = (FIRST / "python.txt").read_text("utf-8").splitlines()
@@ -89,7 +90,7 @@ def test_an_object_separates_parameter_and_option():
     assert (result.states, result.checkpoint) == (4, "kept")
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LATER)
 def test_later_flags_go_to_the_model(name):
     model = model_with(name)

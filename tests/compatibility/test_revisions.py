@@ -56,6 +56,7 @@ def test_an_old_checkpoint_resumes_against_the_model_as_it_was(tmp_path):
     assert json.loads((folder / "search.json").read_bytes())["schema"] == "dscheck.checkpoint/2"
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("revision", "states"), [(1, 44), (2, 2_236)])
 def test_checkpoints_and_results_name_their_revision(revision, states, tmp_path):
     first = explore(at_revision(IdempotentReceiver, revision), states=20, checkpoint=tmp_path)

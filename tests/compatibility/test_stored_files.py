@@ -19,9 +19,11 @@ ANSWERS = {
 }
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(71)
 @pytest.mark.parametrize("name", ANSWERS)
-def test_a_stored_file_gives_the_same_answer(name):
+def test_a_stored_file_gives_the_same_answer(name, request):
+    if Path(name).stem in ("simulated", "simulation"):
+        request.getfixturevalue("needs_supervisor")
     assert answer(RELEASES / name) == ANSWERS[name]
 
 

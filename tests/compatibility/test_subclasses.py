@@ -56,6 +56,7 @@ def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
     assert result.warnings[0].endswith("dscheck explore --property within_window")
 
 
+@pytest.mark.slow
 def test_an_advisory_property_counts_if_it_is_selected_or_declared_again():
     class Bounded(KeepsAll):
         within_window = IdempotentReceiver.within_window
@@ -64,6 +65,7 @@ def test_an_advisory_property_counts_if_it_is_selected_or_declared_again():
     assert explore(Bounded).finding.name == "within_window"
 
 
+@pytest.mark.slow
 def test_an_advisory_property_does_not_hide_a_later_violation():
     class RepeatsTheLast(KeepsAll):
         def is_new(self, r: Receiver, number: Number) -> bool:
@@ -105,6 +107,7 @@ def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_chang
         assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["non_blocking"])
 
 
+@pytest.mark.slow
 def test_a_checkpoint_resumes_without_the_advisory_property_that_failed(tmp_path):
     whole = explore(KeepsAll)
     first = explore(KeepsAll, states=whole.states - 10, checkpoint=tmp_path)
@@ -149,6 +152,7 @@ def test_an_advisory_property_catches_generated_mutants():
     assert reports[0].catches["within_window"] > 0
 
 
+@pytest.mark.slow
 def test_an_unreached_advisory_goal_is_a_warning():
     class OwnElection(Raft):
         def become_leader(self, s: Server) -> None:
@@ -167,7 +171,7 @@ class AbortsAfterCommit(Saga):
         t.state = "giving up"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("redefined", [None, "sometimes", "always"])
 def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(redefined):
     original = explore(at_revision(Saga, 1), services=1).properties
@@ -179,6 +183,7 @@ def test_a_required_property_counts_unless_the_subclass_removes_an_original_one(
     assert explore(type("Weaker", (AbortsAfterCommit,), dict.fromkeys(members)), services=1)
 
 
+@pytest.mark.slow
 def test_a_violation_in_a_corrected_model_names_the_former_revision():
     class ShortWait(TruetimeCommitWait):
         def is_past(self, t, time):
@@ -199,7 +204,7 @@ def test_a_mutant_is_caught_by_the_property_that_it_names():
     assert explore(Grows).finding.name == "within_window"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "member"),
     [
@@ -223,6 +228,7 @@ def test_a_node_keeps_a_name_that_a_later_revision_added(name, member):
     assert left_out(result) == ["follower_commits, changes_leader"]
 
 
+@pytest.mark.slow
 def test_a_bug_is_found_in_the_former_revision():
     class Applying(Server):
         applied: int = volatile(0)
@@ -249,6 +255,7 @@ def test_an_override_of_a_new_helper_stays_an_override():
     assert (result.finding.name, result.origin.revision) == ("commits", 2)
 
 
+@pytest.mark.slow
 def test_a_subclass_that_uses_new_members_keeps_the_latest_revision():
     class Recording(Server):
         def reset_progress(self, next_index: int) -> None:
@@ -310,7 +317,7 @@ class HasAMixinLast(IdempotentReceiver, Helpers):
         return self.resend() and super().may_send(s, number)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(14)
 @pytest.mark.parametrize(
     "model", [Flooded, OwnBudget, Ordered, CountsDuplicates, HasAHelper, HasAnotherHelper, HasAMixinLast]
 )
@@ -322,6 +329,7 @@ def test_a_model_that_conflicts_with_a_later_revision_gets_the_former(model, eng
     assert isinstance(model(), model)
 
 
+@pytest.mark.slow
 def test_a_new_parameter_or_a_stored_file_selects_the_latest_revision(tmp_path):
     class Careless(Ordered):
         def is_new(self, r: Receiver, number: Number) -> bool:
@@ -356,6 +364,7 @@ def test_a_new_property_does_not_call_a_subclass_s_own_helper():
     assert "serializable" not in [one.name for one in Mine().declared("always")]
 
 
+@pytest.mark.slow
 def test_a_sweep_does_not_reuse_an_old_violation_of_an_advisory_property(tmp_path, monkeypatch):
     stored = explore(KeepsAll, properties=["within_window"]).to_json()
     stored["inputs"] = {"files": {}, "environment": {}}
@@ -384,7 +393,7 @@ def test_new_budgets_and_actions_can_be_replaced():
     assert (result.verdict, result.origin.revision) == (Verdict.HOLDS, 2)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "names"),
     [

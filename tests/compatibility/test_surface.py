@@ -68,7 +68,7 @@ def missing(release: Path, name: str) -> set[str]:
     return entries - set(getattr(other_surface, name)())
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(4)
 @each_release
 def test_python_names_keep_working(release):
     assert broken(release) == {}
@@ -85,7 +85,7 @@ def written_today(kind: str) -> set[str]:
     return set(other_surface.json_fields(kind))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind",
     [
@@ -93,13 +93,16 @@ def written_today(kind: str) -> set[str]:
         "verification",
         "statistics",
         "validation",
+        "conformance",
         *(
             pytest.param(kind, marks=pytest.mark.slow)
-            for kind in ("proof", "sweep", "matrix", "run", "mutation")
+            for kind in ("proof", "sweep", "matrix", "run", "mutation", "simulation")
         ),
     ],
 )
-def test_no_json_field_is_missing(kind):
+def test_no_json_field_is_missing(kind, request):
+    if kind == "simulation":
+        request.getfixturevalue("needs_supervisor")
     lines = (line for release in RELEASES for line in listed(release, "json"))
     expected = ungrouped(line for line in lines if line.startswith((f"{kind}.", f"{kind}:")))
     assert expected

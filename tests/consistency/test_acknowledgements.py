@@ -38,7 +38,8 @@ def build_sequential(operations: list[tuple[str, Any, Any]]) -> History:
     return builder.build()
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("name", CLIENTS)
 def test_acknowledgements_do_not_change_the_verdict(name: str) -> None:
     kinds, random = RESULT_KINDS[name], Random(name)
@@ -180,7 +181,7 @@ def test_interprets_the_results_of_increments(results: list[Any], expected: Verd
     assert warning in " ".join(result.warnings)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("answer", ["after", "before", "rows", "revision", "nothing"])
 def test_a_correct_counter_holds_under_every_result_convention(answer: str) -> None:
     random = Random(answer)

@@ -54,7 +54,7 @@ def verify_file(file: str, **options: Any) -> Verification:
     return verify(read(CORPUS / file), model=MODELS.get(file), **options)
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(7, ci=2)
 @needs_corpus
 @pytest.mark.parametrize("source", sorted({row["file"].split("/")[0] for row in entries()}))
 def test_verdicts_match_the_labels(source: str) -> None:
@@ -73,6 +73,7 @@ def test_verdicts_match_the_labels(source: str) -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_awdit_histories_satisfy_exactly_their_levels() -> None:
     """`causal` satisfies all, `read-atomic` not causal, `read-committed` not read atomic.

@@ -60,7 +60,7 @@ def test_every_data_type_has_a_history():
     assert SPECIFICATIONS.keys() <= HISTORIES.keys()
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", HISTORIES)
 def test_the_undamaged_histories_hold(name):
     operations = [
@@ -72,7 +72,7 @@ def test_the_undamaged_histories_hold(name):
     assert verify(operations, model=model).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HISTORIES)
 def test_damaged_values_never_crash(name, tmp_path):
     for seed in range(scale_count(40)):

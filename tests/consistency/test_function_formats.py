@@ -212,7 +212,8 @@ def load(name: str, content: Any, folder: Path) -> Any:
     return folder / name
 
 
-@pytest.mark.sampled(50)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=31)
 @pytest.mark.parametrize(("datatype", "name"), NAMES)
 def test_a_name_gives_one_verdict_in_every_format(datatype: str, name: str, tmp_path: Path) -> None:
     functions = {

@@ -112,7 +112,7 @@ def generate_serial(random, kind, *, stale):
     return builder.build()
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["w", "append", "add"])
 def test_a_transaction_without_steps_excuses_only_what_it_could_have_written(kind):
     random, verdicts = Random(kind), set()

@@ -178,6 +178,7 @@ OVERLAPPING_LEVELS = (
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(100))
 @given(
     st.one_of(

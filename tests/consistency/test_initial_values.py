@@ -47,6 +47,7 @@ def test_an_initial_value_equals_the_state_after_its_operations(name: str) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=18)
 @pytest.mark.parametrize("name", INITIAL_VALUES)
 def test_agrees_with_brute_force_given_an_initial_value(name: str) -> None:
     start, _ = INITIAL_VALUES[name]
@@ -89,6 +90,7 @@ def build_sequential(operations: list[tuple[int, CallTuple]], **hints: Any) -> H
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", SESSIONS)
 def test_session_verdicts_do_not_depend_on_the_initial_value(name: str) -> None:
     """Each history is generated twice: with an initial value, and starting empty."""

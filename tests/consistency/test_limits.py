@@ -51,7 +51,7 @@ def loop_forever() -> None:
         pass
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_limit_interrupts_any_code_and_cleans_up() -> None:
     for _ in range(3):
         with pytest.raises(LimitReached, match="the time limit was reached"), enforce_limits(0.0):
@@ -108,7 +108,7 @@ def measure_peak(file: Path, memory: str) -> tuple[str, int]:
     return first, int(peak)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.skipif(sys.platform != "linux", reason="the memory of a process is measured on Linux")
 def test_enforces_the_memory_limit_during_decompression(tmp_path: Path) -> None:
     with gzip.open(tmp_path / "run.jsonl.gz", "wb", compresslevel=1) as file:

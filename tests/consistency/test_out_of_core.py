@@ -132,7 +132,7 @@ def generate_events(rng: random.Random, keys: list[Any]) -> Iterator[dict[str, A
         yield {"type": phase, "process": process, "f": f, "key": keys[key], "value": value, "time": time}
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["line", "time", "jepsen"])
 def test_agrees_when_keys_are_cut_by_time(way: str, tmp_path: Path) -> None:
     cuts = 0
@@ -149,6 +149,7 @@ def test_agrees_when_keys_are_cut_by_time(way: str, tmp_path: Path) -> None:
     assert cuts > 0
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_agrees_on_the_corpus() -> None:
     rows = [row for row in entries() if row["file"].startswith(("knossos", "porcupine"))]
@@ -228,6 +229,7 @@ def test_witnesses_have_the_line_numbers_of_the_file(tmp_path: Path) -> None:
         )
 
 
+@pytest.mark.slow
 def test_a_partial_check_never_holds(tmp_path: Path) -> None:
     def interrupted(function: Callable[[Any], Any], tasks: Iterable[Any]) -> Iterator[Any]:
         yield from map(function, islice(tasks, 3))
@@ -334,6 +336,7 @@ def make_lines(*operations: tuple[str, Any, Any, str]) -> Lines:
     ]
 
 
+@pytest.mark.slow
 def test_reads_of_unwritten_keys_in_other_partitions_test_nothing(tmp_path: Path) -> None:
     unwritten = [("read", f"k{number}", None, "ok") for number in range(50)]
     path = write_file(tmp_path, make_lines(("write", "x", 1, "ok"), ("read", "x", None, "info"), *unwritten))
@@ -348,6 +351,7 @@ class CustomRegister(Register):
     name = "custom"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["register", CustomRegister()], ids=["built-in", "custom"])
 def test_vacuity_agrees_with_the_check_in_memory(model: Any, tmp_path: Path) -> None:
     rng, headlines = random.Random(1), set()

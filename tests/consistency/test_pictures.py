@@ -96,6 +96,7 @@ def test_the_page_fetches_nothing_and_escapes_everything() -> None:
     assert "partition &lt;n1&gt;" in text
 
 
+@pytest.mark.slow
 def test_a_million_operations_still_fit_a_small_page() -> None:
     text = build_stale_read(1_000_000).to_html()
     assert len(text.encode()) < 200_000
@@ -165,6 +166,7 @@ def test_a_level_with_an_unchecked_equivalent_is_linked() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @needs_browser
 @pytest.mark.parametrize(
     ("dark", "bad", "paper"), [(False, "#c0332b", "#fbfbf9"), (True, "#ff8a80", "#14171c")]

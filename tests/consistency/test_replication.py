@@ -36,7 +36,7 @@ def generate(random: Random, datatype: str):
     return builder.build()
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("datatype", "level", "definition"),
     [
@@ -72,3 +72,15 @@ def test_refuses_what_does_not_apply(function, level, message):
     builder.respond(builder.invoke(0, function, 1), None)
     with pytest.raises(DscheckError, match=message):
         verify(builder.build(), consistency=[level])
+
+
+@pytest.mark.parametrize(("second", "verdict"), [(5, Verdict.HOLDS), (1, Verdict.VIOLATED)])
+def test_each_counter_converges_to_its_own_total(second, verdict):
+    calls = [
+        {"f": "add", "key": "a", "argument": 1},
+        {"f": "add", "key": "b", "argument": 5},
+        {"f": "read", "key": "a", "result": 1, "final": True},
+        {"f": "read", "key": "b", "result": second, "final": True},
+    ]
+    history = [{"process": 0, "call": 2 * at, "return": 2 * at + 1, **call} for at, call in enumerate(calls)]
+    assert verify(history, model="counter", consistency=["convergent"]).verdict is verdict

@@ -135,6 +135,7 @@ def holds_by_brute_force(operations: Sequence[Op], datatype: str, level: str) ->
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("name", "level"),
     [
@@ -385,6 +386,7 @@ def simulate(rng: random.Random, datatype: str) -> list[Op]:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("datatype", ["register", "counter"])
 @pytest.mark.parametrize("time", ["begin", "end"])
 def test_calls_that_the_cut_has_lost_cause_no_false_alarm(datatype: str, time: str) -> None:

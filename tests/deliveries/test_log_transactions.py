@@ -79,6 +79,7 @@ class Broker:
         return tuple(records)
 
 
+@pytest.mark.slow
 def test_a_correct_broker_raises_no_false_alarm() -> None:
     random = Random(1)
     for _ in range(scale_count(1000)):
@@ -91,6 +92,7 @@ def test_a_correct_broker_raises_no_false_alarm() -> None:
         )
 
 
+@pytest.mark.slow
 def test_dirty_reads_agree_with_brute_force() -> None:
     random, seen = Random(2), set()
     for _ in range(scale_count(1000)):
@@ -111,6 +113,7 @@ def list_anomaly_names(history: History, *levels: str) -> set[str]:
     }
 
 
+@pytest.mark.slow
 def test_write_cycles_violate_only_the_requested_isolation_levels() -> None:
     random, seen = Random(3), set()
     for _ in range(scale_count(600)):
@@ -157,6 +160,7 @@ def generate_partial_commit(random: Random) -> History:
     return builder.build()
 
 
+@pytest.mark.slow
 def test_torn_writes_agree_with_brute_force() -> None:
     random, torn = Random(4), 0
     for _ in range(scale_count(1000)):

@@ -40,6 +40,7 @@ def build_sequential(*operations: tuple[int, str, Any, Any]) -> History:
 SENT = ((0, "send", "a", 0), (0, "send", "b", 1), (0, "send", "c", 2))
 
 
+@pytest.mark.slow
 def test_every_reported_anomaly_is_not_linearizable() -> None:
     random, counts = Random(1), {True: 0, False: 0}
     for _ in range(scale_count(1500)):

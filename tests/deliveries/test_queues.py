@@ -27,6 +27,7 @@ def build_sequential(*operations: tuple[str, int | None], **hints: object) -> Hi
     return builder.build()
 
 
+@pytest.mark.slow
 def test_a_drained_queue_agrees_with_brute_force_counting() -> None:
     random, outcomes = Random(1), set()
     for _ in range(scale_count(2000)):

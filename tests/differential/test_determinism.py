@@ -49,7 +49,7 @@ def run(process: tuple[int, int]) -> list[str]:
     return completed.stdout.splitlines()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_results_do_not_depend_on_hashes_or_threads() -> None:
     with ThreadPoolExecutor(2) as pool:
         first, *others = pool.map(run, [(0, 1), *subsample([(4, 4), (1, 1), (2, 2), (3, 4)])])

@@ -16,7 +16,8 @@ from oracle.liveness import build_graph
 FORMULAS_PER_SEED = 50
 
 
-@pytest.mark.sampled(40)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("seed", range(40))
 def test_the_engine_and_the_oracle_agree_on_random_formulas(seed: int) -> None:
     random, outcomes = Random(seed), Counter[bool]()

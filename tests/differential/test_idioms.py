@@ -10,6 +10,7 @@ from collections import deque
 from types import SimpleNamespace
 from typing import Any, NewType
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -211,6 +212,7 @@ def summarize(model: Model, direct: Direct) -> object:
     return result.finding, result.levels, result.actions, result.coverage.values
 
 
+@pytest.mark.slow
 @given(st.lists(METHODS, min_size=1, max_size=2))
 def test_direct_runs_match_tracked_runs(program: list[list[str]]) -> None:
     steps = [method(lines, f"step{number}") for number, lines in enumerate(program)]

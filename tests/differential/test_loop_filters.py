@@ -231,7 +231,8 @@ def load(text: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> type[Model
     return vars(module)["Generated"]  # type: ignore[no-any-return]
 
 
-@pytest.mark.sampled(22)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=11)
 @pytest.mark.parametrize("seed", range(1, 41))
 def test_generated_loops_agree_with_the_oracle(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -14,13 +14,14 @@ from sampling import scale_count
 RELAXED = settings(suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 
 
+@pytest.mark.slow
 @settings(RELAXED, max_examples=scale_count(300))
 @given(programs())
 def test_engine_and_oracle_agree(program: Program) -> None:
     compare(build(program), states=100, deadlock=program.deadlock)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @settings(RELAXED)
 @given(programs())
 def test_threads_make_no_difference(program: Program) -> None:

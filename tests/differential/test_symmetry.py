@@ -61,13 +61,14 @@ def summarise(result: Result) -> list[Any]:
     ]
 
 
-@pytest.mark.sampled(150)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=23)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_reduction_preserves_catalogue_results(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=scale_count(5_000))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @settings(RELAXED, max_examples=scale_count(200))
 @given(programs(), terms(Truth, 1) | conditions())
 def test_reduction_preserves_recoverability_of_generated_models(program: Program, goal: Truth) -> None:

@@ -34,7 +34,8 @@ def walks_find_violation(model, **options):
     return result.finding is not None
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("is_bounded", [False, True])
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_fixed_forms(kind, is_bounded):
@@ -50,7 +51,7 @@ def test_fixed_forms(kind, is_bounded):
     assert seen == {False, True}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(4))
 def test_formulas(seed):
     random = Random(seed)
@@ -84,7 +85,7 @@ def test_safety_of_programs(program, direct):
         assert not is_found
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @settings(RELAXED, max_examples=scale_count(100), derandomize=True)
 @given(
     programs(),

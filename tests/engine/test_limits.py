@@ -81,6 +81,7 @@ SEARCHES = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", SEARCHES)
 def test_stops_on_ctrl_c(name: str) -> None:
     with ctrl_c_trigger() as press:

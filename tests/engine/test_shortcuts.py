@@ -98,7 +98,7 @@ def test_regrouped_states_share_their_leaves(workers: int) -> None:
     assert result.store_bytes < 17 * result.states  # a leaf for each state would add more than 20
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_regrouped_search_resumes_and_gives_a_shortest_trace(tmp_path: Path) -> None:
     expected = explore(Dials(limit=VALUES - 1), symmetry="off")
     assert expected.trace is not None
@@ -161,6 +161,7 @@ class Switches(Ratchet):
         spec.position = self.position
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "steps"), [("is_early", LATE + 1), ("never_slips", LATE + 2), ("ratchet", LATE + 2)]
 )

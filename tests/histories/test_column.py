@@ -82,7 +82,7 @@ def test_plain_times_equal_those_of_the_general_parser() -> None:
         date = datetime(1900, 1, 1) + timedelta(seconds=chance.randrange(200 * 365 * 86_400))
         digits = "".join(chance.choices("0123456789", k=chance.randrange(10)))
         fraction = f".{digits}" if digits else ""
-        zone = chance.choice(["", "Z", " UTC", "+05:30", "-0800", "+01"])
+        zone = chance.choice(["", "Z", " UTC", "+05:30", "-03:30", "-0800", "+01"])
         text = f"{date.isoformat(chance.choice('T '))}{fraction}{zone}"
         times = Column.of([text, "", None]).plain_times()
         assert (times.kind, times.decimals, times.has_zone[0]) == ("date", len(digits), bool(zone))

@@ -149,6 +149,7 @@ def draft(folder, text):
     return log, code, result.output
 
 
+@pytest.mark.sampled(23)
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_an_unedited_draft_gives_the_right_verdict(tmp_path, shape, is_stale):
@@ -210,6 +211,7 @@ def test_a_log_without_operations_gets_a_draft_that_gives_no_verdict(tmp_path, t
     assert dscheck("verify", log, "--mapping", code).exit_code == 4
 
 
+@pytest.mark.slow
 def test_a_draft_replaces_no_file(tmp_path):
     log, code, _ = draft(tmp_path, lines(with_end_in_us)(simulate(is_stale=False)))
     code.write_text("# edited\n")
@@ -286,6 +288,7 @@ def with_reply(reply, level):
     return lines(format_call)(calls)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("reply", ["error-7", "ConnectException", "NoSuchElementException"])
 def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_question(tmp_path, reply):
     log, code, _ = draft(tmp_path, with_reply(reply, "INFO"))
@@ -293,6 +296,7 @@ def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_questio
     assert (result.exit_code, f"is {reply!r}, is that an error" in str(result)) == (3, True)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("reply", "level", "exit_code"), [("ReadTimeout", "WARN", 0), ("7", "INFO", 1)])
 def test_the_log_level_shows_that_a_result_is_an_error(tmp_path, reply, level, exit_code):
     log, code, _ = draft(tmp_path, with_reply(reply, level))
@@ -413,6 +417,7 @@ def test_a_guess_that_most_results_contradict_is_unanswered(tmp_path, rows, ques
     assert question in str(result)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("is_stale", "exit_code"), [(False, 0), (True, 1)])
 def test_a_duration_in_parentheses(tmp_path, is_stale, exit_code):
     def format_line(call):

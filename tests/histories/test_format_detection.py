@@ -66,7 +66,7 @@ def test_json_table_is_detected(value: str, tmp_path: Path) -> None:
     assert detect_format(tmp_path, '{"type":"invoke","process":0,"op":"write","value":1}') == "json"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "size", [(1 << 16) - 20, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, CHUNK_BYTES - 30, CHUNK_BYTES]
 )

@@ -109,7 +109,7 @@ def test_the_corpus_has_all_these_formats() -> None:
     assert len(FOREIGN_ENTRIES) > 370
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(7, ci=3)
 @needs_corpus
 @pytest.mark.parametrize("name", sorted(REFERENCE_PARSERS))
 def test_format_is_detected_and_counts_match(name: str) -> None:
@@ -125,6 +125,7 @@ def test_format_is_detected_and_counts_match(name: str) -> None:
             assert count_operations(history) == REFERENCE_PARSERS[name](path.read_bytes()), path
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_a_folder_of_cobra_logs_is_one_history() -> None:
     folder = CORPUS / "polysi/artifact/PolySIHistories/fig8_9_10/tpcc-10000/hist-00000"

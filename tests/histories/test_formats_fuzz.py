@@ -138,6 +138,7 @@ def test_arbitrary_bytes_never_crash(name: str, content: bytes) -> None:
     is_accepted(name, content + SAMPLES[name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["dbcop", "cobra"])
 def test_truncated_binary_files_are_rejected(name: str) -> None:
     """The exception is a Cobra log cut at a record boundary, which has an unfinished transaction."""
@@ -147,6 +148,7 @@ def test_truncated_binary_files_are_rejected(name: str) -> None:
     assert accepted == ends
 
 
+@pytest.mark.slow
 def test_corrupt_lengths_allocate_no_memory() -> None:
     sample = SAMPLES["dbcop"]
     tracemalloc.start()
@@ -158,6 +160,7 @@ def test_corrupt_lengths_allocate_no_memory() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("opening", [b"[", b'{"a":', b'[{"ops":['])
 def test_deep_nesting_is_rejected(opening: bytes) -> None:
     for name in ("timekiller", "csv", "json", "otel", "etcd", None):

@@ -188,7 +188,7 @@ def test_formats_are_listed() -> None:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_corpus
 def test_every_history_of_the_corpus_is_read() -> None:
     """Each history is well-formed, and the Jepsen ones have one operation per invocation."""

@@ -66,6 +66,7 @@ def check_412(
     return verify([{}], mapping=operations, **options).verdict
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "reply", [{}, {"outcome": "412"}, {"error": "Precondition Failed"}, {"result": {"version": None}}]
 )

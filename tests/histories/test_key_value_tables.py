@@ -100,6 +100,7 @@ def write_table(folder: Path, header: str, rows: str, name: str = "run.csv", fir
     return folder / name
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("name", TWINS)
 def test_twins_have_their_verdicts_also_after_conversion(name: str, tmp_path: Path) -> None:
     header, rows, correct, buggy = TWINS[name]
@@ -135,6 +136,7 @@ def test_an_uncertain_column_is_not_used(header: str, rows: str, tmp_path: Path)
     assert result.verdict is not VIOLATED
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("header", "rows", "columns", "verdict"),
     [

@@ -15,7 +15,8 @@ from sampling import scale_count
 CASES = scale_count(500)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=8)
 @pytest.mark.parametrize(("right", "wrong"), [("holds", "violated"), ("violated", "holds")])
 @pytest.mark.parametrize("batch", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2, 3))])
 def test_style_never_gives_the_opposite_verdict(right, wrong, batch, tmp_path):
@@ -40,7 +41,7 @@ def read_advice_and_error(path, columns):
         return str(error), str(error)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_good", [True, False])
 def test_advised_columns_are_accepted(is_good, tmp_path):
     followed = 0

@@ -43,7 +43,7 @@ def generate_rows(random: Random, *, is_stale: bool) -> list[dict]:
     return rows
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.sampled(41, ci=7)
 @pytest.mark.parametrize("seed", range(120))
 def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     random = Random(seed)

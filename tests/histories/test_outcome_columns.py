@@ -56,7 +56,7 @@ def test_false_with_a_timeout_is_unknown(verdict):
     assert verdict("op,key,value,success,message", *rows) == "holds"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(18)
 @pytest.mark.parametrize("is_named", [False, True])
 @pytest.mark.parametrize(
     ("header", "success", "problem", "if_read"),

@@ -174,7 +174,7 @@ with recorder.transaction() if sys.argv[2] == "txn" else recorder.call("write", 
 """
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no SIGKILL")
 @pytest.mark.parametrize("last", ["call", "txn"])
 def test_killed_process_leaves_a_valid_history(last: str, tmp_path: Path) -> None:
@@ -213,6 +213,7 @@ except OSError as error:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="there are no limits for files")
 def test_history_is_undecided_after_a_full_disk(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
@@ -293,6 +294,7 @@ with Recorder(sys.argv[1]) as recorder, recorder.call("write", sys.argv[1]):
     assert verify(read([*paths, recorder.path], order="time")).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_unflushed_writes_of_a_killed_process_make_the_verdict_undecided(tmp_path: Path) -> None:
     path = tmp_path / "a.jsonl"
     subprocess.run([sys.executable, "-c", KILLED, path, "call"], check=False)

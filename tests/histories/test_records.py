@@ -111,7 +111,6 @@ def test_a_database_table_has_typed_records(tmp_path: Path) -> None:
         read_file(tmp_path / "db")
 
 
-@pytest.mark.slow
 def test_parquet_xlsx_and_duckdb_are_tables(tmp_path: Path) -> None:
     pyarrow, parquet = pytest.importorskip("pyarrow"), pytest.importorskip("pyarrow.parquet")
     parquet.write_table(pyarrow.Table.from_pylist(ROWS), tmp_path / "a")

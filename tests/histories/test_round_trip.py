@@ -47,6 +47,7 @@ def try_round_trip(round_trip: RoundTrip, history: History, format: str) -> Hist
     return None
 
 
+@pytest.mark.slow
 @given(history=histories())
 def test_jsonl_is_lossless(round_trip: RoundTrip, history: History) -> None:
     reread = round_trip(history, "jsonl")
@@ -55,6 +56,7 @@ def test_jsonl_is_lossless(round_trip: RoundTrip, history: History) -> None:
     validate(reread)
 
 
+@pytest.mark.slow
 @given(history=histories(DATA, faults=False))
 def test_jepsen_edn_is_lossless_or_rejects(round_trip: RoundTrip, history: History) -> None:
     reread = try_round_trip(round_trip, history, "jepsen-edn")
@@ -126,6 +128,7 @@ def test_list_that_looks_like_a_transaction_stays_a_list(round_trip: RoundTrip) 
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @needs_corpus
 @pytest.mark.parametrize("format", ["jsonl", "jepsen-edn"])
 def test_histories_of_the_corpus_survive(round_trip: RoundTrip, format: str) -> None:

@@ -42,6 +42,7 @@ def write_file(tmp_path, content):
     return tmp_path / "history"
 
 
+@pytest.mark.slow
 @settings(max_examples=100, derandomize=True)
 @given(st.lists(st.text("a\n", min_size=1, max_size=9), min_size=1, max_size=5), st.integers(1, 8))
 def test_line_limit_is_exact_however_the_file_is_split(chunks, limit):
@@ -97,7 +98,7 @@ def test_a_limit_is_a_positive_number(tmp_path, wrong):
         read(write_file(tmp_path, LINE), max_line=wrong)
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_defaults")
 @pytest.mark.parametrize("piped", [False, True])
 @pytest.mark.parametrize("unit", [b"a", b"\n", LINE])
@@ -112,6 +113,7 @@ def test_a_bomb_is_refused_before_much_of_it_is_parsed(tmp_path, monkeypatch, un
     assert sum(sizes) < 1 << 24
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_defaults")
 def test_the_size_limit_grows_with_the_stored_size(tmp_path):
     text = b"".join(b"%d\n" % number for number in range(100_000)) * 9
@@ -119,6 +121,7 @@ def test_the_size_limit_grows_with_the_stored_size(tmp_path):
     assert files.read_all(write_file(tmp_path, gzip.compress(text, 1))) == text
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_defaults")
 def test_a_raised_limit_admits_the_file(tmp_path):
     file = write_file(tmp_path, gzip.compress(LINE + b"\n" * (1 << 20)) * 20)

@@ -80,6 +80,7 @@ def load(module: Any, path: Path) -> tuple[Any, bool]:
     return (cells, codes, list(rows.lines), rows.report.dropped), by_engine
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("module", "make"), [(comma_separated, make_csv), (json_rows, make_json)])
 def test_the_engine_agrees_with_python(
     module: Any, make: Callable[[random.Random], str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -115,6 +115,7 @@ def build_history_with_fault(rows: int = 4000) -> History:
     return history
 
 
+@pytest.mark.slow
 def test_the_page_is_self_contained_and_small() -> None:
     html = render_page(measure(build_history_with_fault()))
     assert not re.findall(r"""(?:src|href)=|url\(|@import|https?://""", html)
@@ -127,6 +128,7 @@ def test_the_page_is_self_contained_and_small() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @needs_browser
 @pytest.mark.parametrize("dark", [False, True])
 def test_page_renders_in_a_browser(tmp_path: Path, dark: bool) -> None:

@@ -21,6 +21,7 @@ CONVERTED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CONVERTED)
 def test_converting_and_merging_keep_the_verdict(tmp_path: Path, case: str) -> None:
     rows, verdict = CONVERTED[case]

@@ -67,6 +67,7 @@ def test_transfer_excuses_only_reads_of_all_accounts(tmp_path: Path) -> None:
             read(write_table(tmp_path, header, f"a,transfer,x,1 a,write,x,1 {row}"))
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(("value", "verdict"), [(1, HOLDS), (2, VIOLATED)])
 @pytest.mark.parametrize(
     "text",
@@ -230,6 +231,7 @@ def test_database_table_may_have_any_name(name: str, engine: str, tmp_path: Path
     assert len(read(path)) == len(read(path, table=name)) == 1
 
 
+@pytest.mark.slow
 def test_options_are_keywords_in_python_and_flags_in_the_command(tmp_path: Path) -> None:
     path = write_table(tmp_path, "client,op,value", "a,push,1 a,poll,1")
     with pytest.raises(DscheckError, match=r"name it with model$"):
@@ -243,6 +245,7 @@ def test_options_are_keywords_in_python_and_flags_in_the_command(tmp_path: Path)
         assert "--model register:initial=7" in dscheck("verify", tmp_path / "run.jsonl", *disk).output
 
 
+@pytest.mark.slow
 def test_no_message_of_the_history_checker_has_a_literal_flag() -> None:
     flag = re.compile(
         r'(?<!`)(?<!, ")--(model|consistency|columns|format|table|order|disk|functions|outcomes)\b(?!-)'

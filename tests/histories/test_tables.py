@@ -68,7 +68,7 @@ SOURCES: dict[str, Callable[[Path], Any]] = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("source", SOURCES)
 def test_the_same_rows_are_the_same_history(source: str, tmp_path: Path) -> None:
     SOURCES[source](tmp_path / "run")
@@ -355,6 +355,7 @@ def test_lines_with_separators_are_a_table_if_their_columns_are_named(tmp_path: 
     assert rows(history)[0][1:7] == (1, "read", "ok", None, None, 5)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("source", ["parquet", "duckdb"])
 def test_nested_fields_in_parquet_and_duckdb(source: str, tmp_path: Path) -> None:
     row = {"client": 1, "request": {"op": "get", "key": "x"}, "response": {"value": 5}}

@@ -43,7 +43,7 @@ def parse_options(text: str) -> dict[str, str]:
     return dict(re.findall(r'(columns|outcomes)="([^"]+=[^".]+)"', text))
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.sampled(35, ci=3)
 @pytest.mark.parametrize("seed", range(35))
 def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
     for is_buggy in (False, True):
@@ -53,7 +53,7 @@ def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -82,7 +82,7 @@ def test_in_a_longer_log_the_data_alone_show_that_a_column_is_harmless(tmp_path:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(17)
+@pytest.mark.sampled(53, ci=5)
 @pytest.mark.parametrize("seed", range(14))
 @pytest.mark.parametrize("kind", logs.TIED)
 def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, kind: str, seed: int) -> None:
@@ -93,7 +93,7 @@ def test_a_tied_column_gives_neither_a_false_alarm_nor_a_pass(tmp_path: Path, ki
         assert re.search("(hidden in|due to the unused) column tied", explain(result))
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("size", SIZES)
 def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int) -> None:
     result = verify_calls(tmp_path, logs.run_with_tenants(Random(size), size))
@@ -419,6 +419,7 @@ class TestTransactions:
         assert verify_rows(tmp_path, rows, **options).verdict is verdict
 
 
+@pytest.mark.slow
 def test_one_error_among_thousands_of_ids_is_seen(tmp_path: Path) -> None:
     writes = " ".join(f"a,put,x,{number},r{number}" for number in range(2_500))
     rows = f"client,op,key,value,request_id {writes} a,put,x,-1,refused a,get,x,2499,r0"

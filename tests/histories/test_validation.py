@@ -17,6 +17,7 @@ from dscheck.histories.validation import validate
 from history_strategies import histories
 
 
+@pytest.mark.slow
 @given(history=histories())
 def test_generated_histories_are_valid(history: History) -> None:
     validate(history)

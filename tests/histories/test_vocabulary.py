@@ -77,7 +77,7 @@ def test_numbers_name_functions_and_types_only_if_declared(tmp_path: Path) -> No
         read(path, "jepsen-json", functions="1=write")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("suffix", ["edn", "json", "txt"])
 @pytest.mark.parametrize(("kind", "error"), [("odd", None), ("fail", "Odd"), ("info", ["odd", 1])])
 def test_outcomes_apply_to_types_and_errors(tmp_path: Path, suffix: str, kind: str, error: Any) -> None:

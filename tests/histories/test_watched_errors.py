@@ -44,6 +44,7 @@ TRANSIENT = [
 ]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("error", ABSENT, ids=repr)
 def test_any_error_of_a_read_may_mean_not_found(error):
     options = {"functions": "load=get"}

@@ -148,6 +148,7 @@ def test_a_result_that_equals_the_first_argument_is_kept(check):
     assert check(recorder, model=Total()) == "holds"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("job", ["job", (1, "job")])
 def test_own_specification_need_not_take_a_timeout(job, check):
     class Jobs(Specification):
@@ -172,7 +173,7 @@ def test_own_specification_need_not_take_a_timeout(job, check):
     assert check(recorder, model=Jobs()) == "violated"
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.sampled(41, ci=5)
 @pytest.mark.parametrize("model", [None, Cell()], ids=["built-in", "own"])
 @pytest.mark.parametrize(
     ("options", "ignore", "lost", "verdict"),

@@ -79,6 +79,7 @@ operation = st.tuples(
 )
 
 
+@pytest.mark.slow
 @shared_settings
 @given(rows=st.lists(operation, min_size=1, max_size=10), timed=st.booleans())
 def test_tables_hold_all_plain_values(tmp_path: Path, rows: list[Any], timed: bool) -> None:
@@ -182,7 +183,7 @@ def test_rejected_lossy_write_leaves_no_file(tmp_path: Path) -> None:
         write(build_queue_history(), tmp_path / "missing" / "run.csv")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "label"),

@@ -124,6 +124,7 @@ def test_strict_levels_need_a_real_time_order() -> None:
     assert verdicts["strong-session-serializable"] is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_expired_time_limit_leaves_all_levels_undecided() -> None:
     reads = [f"x=[{','.join(map(str, range(1, size)))}]" for size in range(1, 600)]
     results = check(overlapping([f"x+{index}" for index in range(1, 600)], reads), None, Limits(seconds=0.0))

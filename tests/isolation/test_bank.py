@@ -174,3 +174,9 @@ def test_a_decimal_total_is_compared_with_the_initial_one(tmp_path):
         call.result = {"a": Decimal("1.5"), "b": Decimal("2.5")}
     result = verify(file, model="bank", initial={"a": Decimal("1.5"), "b": Decimal("1.5")})
     assert result.exit_code == 1
+
+
+def test_a_wrong_decimal_total_is_found_if_all_reads_agree() -> None:
+    balances = {0: Decimal("1.5"), 1: Decimal("2.5")}
+    result = verify(build_bank(balances, balances), initial={0: Decimal("1.5"), 1: Decimal("1.5")})
+    assert result.level_result("constant-total").verdict is Verdict.VIOLATED

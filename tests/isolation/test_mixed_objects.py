@@ -122,7 +122,8 @@ def add_unread_counter(history: History) -> History:
     return replace(history, micro=MicroOperations(offsets, *columns))
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("kind", KINDS)
 def test_unread_counter_changes_no_verdict(kind: str) -> None:
     violations = 0
@@ -145,6 +146,7 @@ def build_sequential(*transactions: list[Micro]) -> History:
     return builder.build()
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("before", "right", "wrong"),
     [

@@ -50,6 +50,7 @@ def insert_scans(rng: Random, micros: list[list[Micro]]) -> list[list[Micro]]:
     return scanned
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(250), deadline=None)
 @given(st.randoms(use_true_random=False))
 def test_scans_of_everything_match_the_oracle(rng: Random) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import product
 from random import Random
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -160,6 +161,7 @@ def test_every_step_of_a_proof_is_in_the_history(rng: Random) -> None:
     check_proofs(generate_history(rng, transactions=6, keys=3, operations=4))
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400), deadline=None)
 @given(st.randoms(use_true_random=False))
 def test_proofs_cover_every_possible_writer(rng: Random) -> None:

@@ -23,6 +23,7 @@ WEAK = [name for name in NAMES if name.endswith(unordered.NEAR_LINEAR)]
 STRONG = [name for name in NAMES if name.endswith(unordered.SEARCHED)]
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(300), deadline=None)
 @given(st.randoms(use_true_random=False))
 def test_repeated_values_never_lead_to_a_wrong_verdict(rng: Random) -> None:
@@ -114,7 +115,7 @@ def list_labelled_histories() -> list[tuple[str, str]]:
     return [(file, verdict) for file, verdict in rows if file.endswith((".bincode", ".txt"))]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @needs_corpus
 def test_verdicts_match_the_corpus_labels_except_four() -> None:
     checked = 0

@@ -31,6 +31,7 @@ def assert_matches_oracle(history: History) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("transactions", "operations", "keys", "step"),
     [(2, 1, "xy", 1), (3, 1, "xy", 1), (4, 1, "x", 1), (2, 2, "x", 1), (2, 2, "xy", 7)],
@@ -42,13 +43,13 @@ def test_all_small_two_value_histories_match_the_oracle(
         assert_matches_oracle(history)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_random_two_value_histories_match_the_oracle() -> None:
     for seed in range(scale_count(2000)):
         assert_matches_oracle(generate_two_value_history(Random(seed)))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_search_matches_the_oracle_without_the_serial_order_shortcut() -> None:
     for seed in range(scale_count(1000)):
         history = generate_two_value_history(Random(seed))
@@ -60,6 +61,7 @@ def test_search_matches_the_oracle_without_the_serial_order_shortcut() -> None:
             assert result.verdict is expected_verdict, (seed, result)
 
 
+@pytest.mark.slow
 def test_random_histories_with_some_repeated_values_match_the_oracle() -> None:
     for seed in range(scale_count(700)):
         assert_matches_oracle(generate_history(Random(seed), duplicates=True))

@@ -63,6 +63,7 @@ def read_snapshot(versions: dict[int, object], stamp: int) -> object:
     return versions[max(visible)] if visible else None
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400), deadline=None)
 @given(st.randoms(use_true_random=False), st.booleans())
 def test_violated_rules_match_the_oracle(rng: Random, lists: bool) -> None:
@@ -91,6 +92,7 @@ def test_a_history_without_timestamps_is_refused() -> None:
         timestamps.check_levels(builder.build())
 
 
+@pytest.mark.slow
 @needs_corpus
 def test_checks_the_list_sample_of_the_corpus() -> None:
     history = read(CORPUS / "timekiller" / "examples" / "format-list.json")

@@ -194,6 +194,7 @@ def build_hard_history(operations: int) -> History:
     return build_history(choices, range(count), range(count, 2 * count), range(count))
 
 
+@pytest.mark.slow
 def test_time_is_a_hard_limit() -> None:
     [result] = check(build_hard_history(40), Slow(), limits=Limits(seconds=0.3))
     assert result.verdict is Verdict.UNDECIDED

@@ -22,7 +22,7 @@ def check_file(file: str, model: str | None = None) -> LevelResult:
     return result
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("folder", ["porcupine/test_data/jepsen", "porcupine/test_data/kv", "knossos/data"])
 def test_registers_stores_and_locks_match_their_labels(folder: str) -> None:
@@ -45,7 +45,7 @@ def test_elle_cli_registers_match_their_labels() -> None:
         assert check_file(row["file"]).verdict is expected, row["file"]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 @needs_corpus
 @pytest.mark.parametrize(
     ("name", "verdict"),

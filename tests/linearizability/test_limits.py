@@ -72,6 +72,7 @@ def test_a_long_history_respects_the_time_limit() -> None:
     assert limited.verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 def test_too_many_concurrent_operations_are_undecided() -> None:
     count = 16_500
     choices = [("add", number, None, OK) for number in range(count)] + [("read", None, -1, OK)]
@@ -86,6 +87,7 @@ def test_rejects_a_negative_memory_limit() -> None:
         check(build_sequential(("read", None, 1)), limits=Limits(memory=-1))
 
 
+@pytest.mark.slow
 def test_checks_in_several_threads_with_an_infinite_time_limit() -> None:
     spec = by_name("register")
     history = build_sequential(("write", 1, None), ("write", 1, None), ("read", None, 1))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from itertools import permutations
 from random import Random
 
 import pytest
@@ -14,6 +15,7 @@ from brute.orders import is_linearizable
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
 from dscheck.consistency.linearizability.near_linear.dispatch import DATATYPES, check_keys
+from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, NEVER, OK, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import by_name
@@ -48,7 +50,8 @@ def test_every_data_type_is_tested() -> None:
     assert set(map(get_datatype, MENUS)) == set(DATATYPES)
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("datatype", MENUS)
 def test_agrees_with_brute_force_on_all_small_histories(datatype: str) -> None:
     counts: dict[Verdict | None, int] = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, None: 0}
@@ -59,6 +62,7 @@ def test_agrees_with_brute_force_on_all_small_histories(datatype: str) -> None:
     assert counts[None] < sum(counts.values()) * 0.7
 
 
+@pytest.mark.slow
 def test_log_consumers_agree_with_brute_force() -> None:
     menu = [
         *(("send", value, offset) for offset, value in ((0, 1), (2, 2), (5, 3), (None, 4))),
@@ -76,6 +80,7 @@ def test_log_consumers_agree_with_brute_force() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_min_priority_queue_agrees_with_brute_force() -> None:
     for history in subsample(enumerate_concurrent([(*choice, OK) for choice in MENUS["priority-queue"]], 3)):
         assert_matches_oracle(history, "priority-queue", least_first=True)
@@ -112,7 +117,7 @@ def test_a_minimal_witness_is_a_violation_by_itself(datatype: str) -> None:
     assert minimal > scale_count(20)
 
 
-@pytest.mark.sampled(11)
+@pytest.mark.sampled(28, ci=5)
 @pytest.mark.parametrize("datatype", MENUS)
 @pytest.mark.parametrize("clients", [3, 30])
 def test_long_histories_hold_and_mutations_are_caught(datatype: str, clients: int) -> None:
@@ -134,6 +139,20 @@ def test_the_history_is_violated_at_the_reported_position(datatype: str) -> None
             if datatype in ("register", "kv", "cas-register", "set", "growing-set", "mutex"):
                 assert is_linearizable(truncate(history, result.position - 1), spec)
             assert not is_linearizable(truncate(history, result.position), spec)
+
+
+@pytest.mark.parametrize("order", list(permutations("abc")), ids="".join)
+def test_a_slow_dequeue_does_not_hide_the_order_of_two_others(order: tuple[str, ...]) -> None:
+    slow, first, second = order
+    builder = Builder()
+    for element in "abc":
+        builder.respond(builder.invoke(0, "enqueue", element))
+    pending = builder.invoke(1, "dequeue")
+    for element in (first, second):
+        builder.respond(builder.invoke(2, "dequeue"), element)
+    builder.respond(pending, slow)
+    expected = Verdict.HOLDS if first < second else Verdict.VIOLATED
+    assert assert_matches_oracle(builder.build(), "queue") is expected
 
 
 def truncate(history: History, position: int) -> History:

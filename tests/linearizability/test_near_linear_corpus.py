@@ -20,7 +20,7 @@ def list_entries(folder: str) -> list[dict[str, str]]:
     return [entry for entry in entries() if entry["file"].startswith(f"{folder}/")]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @needs_corpus
 @pytest.mark.parametrize("folder", ["limo", "violin", "polylin"])
 def test_labels_and_the_general_search_agree(folder: str) -> None:

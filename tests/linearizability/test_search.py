@@ -33,7 +33,8 @@ def test_every_specification_has_a_menu() -> None:
     assert MENUS.keys() == SPECIFICATIONS.keys()
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("name", MENUS)
 def test_linearizability_agrees_with_brute_force(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
@@ -47,7 +48,8 @@ def test_linearizability_agrees_with_brute_force(name: str) -> None:
     assert min(counts.values()) > scale_count(100)
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("name", sorted(MENUS, key=lambda name: name == "register"))  # it takes longest
 def test_sequential_consistency_agrees_with_brute_force(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
@@ -70,6 +72,7 @@ def list_operations(history):  # type: ignore[no-untyped-def]
 TEXTS = ["", "a", "b", "ab", "ba", "abb"]
 
 
+@pytest.mark.slow
 def test_merging_unread_strings_agrees_with_brute_force() -> None:
     choices = [("get", None, text) for text in TEXTS]
     choices += [(function, letter, None) for function in ("put", "append") for letter in "ab"]

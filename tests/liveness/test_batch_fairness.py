@@ -57,7 +57,7 @@ def create_variant(kind, fair, naps):
     return Variant
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.sampled(12, ci=5)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 @pytest.mark.parametrize(
     ("network", "fair", "naps"), list(product(("set", "persistent"), (True, "strong", False), (False, True)))

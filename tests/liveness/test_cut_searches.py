@@ -51,7 +51,7 @@ def compute_oracle_verdict(model, depth=None):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
@@ -72,7 +72,8 @@ def test_no_depth_reverses_the_verdict_of_a_random_model(kind, engine):
     assert {Verdict.VIOLATED, Verdict.UNDECIDED} <= seen
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
@@ -82,7 +83,8 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
         assert explore(model, engine=engine).verdict is not Verdict.HOLDS, seed
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_random_bounds_agree_with_the_oracle(kind, engine):
@@ -102,7 +104,8 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
     assert seen == {Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED}
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("kind", [kind for kind in FIXED_FORMS if kind != "recoverable"])
 def test_a_formula_has_the_verdict_of_its_fixed_form_under_any_bound(kind):
     def as_formula(model):
@@ -133,7 +136,8 @@ def liveness_mutants():
                 yield pytest.param(model_class(name), mutant, id=f"{name}-{mutant.__name__}")
 
 
-@pytest.mark.sampled(12)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(("correct", "mutant"), list(liveness_mutants()))
 def test_no_depth_hides_a_mutant_of_the_catalogue(correct, mutant):
     for depth in range(100):

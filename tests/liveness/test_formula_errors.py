@@ -96,6 +96,7 @@ def returned_by_a_lambda(m):
     return always(lambda: formula)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("formula", "message"),
     [

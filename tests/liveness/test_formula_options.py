@@ -245,6 +245,7 @@ class Viewed(Restless):
         return self.count > 0
 
 
+@pytest.mark.slow
 def test_a_step_that_a_view_hides_is_still_taken():
     assert explore(claiming(lambda m: eventually_always(taken(m.go_on)), Viewed)).verdict is Verdict.HOLDS
     model = claiming(lambda m: eventually_always(~taken(m.go_on)), Viewed)

@@ -90,6 +90,7 @@ def test_the_explanation_says_that_a_step_changes_nothing():
     assert reasons(result)[1][0].endswith("wait() passes its guards, but changes nothing")
 
 
+@pytest.mark.slow
 def test_equal_lambdas_are_fine_if_no_list_keeps_them():
     def pairs(m):
         jobs = m.all(Job)
@@ -144,6 +145,7 @@ def test_the_lasso_does_not_unroll_its_cycle():
     assert (len(trace.steps), trace.loop) == (3, 0)
 
 
+@pytest.mark.slow
 def test_a_lambda_keeps_the_values_of_its_loop():
     """With Python's late binding, each of these would test only the first job, which always finishes."""
 

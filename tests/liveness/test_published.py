@@ -50,7 +50,7 @@ from liveness.termination_detection import FairMachines, FalseLiveness, Restless
 from liveness.token_ring import TokenRing
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(9, ci=9)
 @pytest.mark.parametrize(
     ("model", "states", "broken"),
     [
@@ -84,6 +84,7 @@ def test_states_and_verdicts_match_tlc(model: type[Model], states: int, broken: 
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("counts", "verdict"),
     [(4, Verdict.VIOLATED), (5, Verdict.HOLDS), pytest.param(6, Verdict.HOLDS, marks=pytest.mark.slow)],

@@ -96,7 +96,7 @@ def run(folder: Path, *command: str) -> str:
     return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.skipif(not (shutil.which("spin") and shutil.which("cc")), reason="needs SPIN and a C compiler")
 @pytest.mark.parametrize("seed", range(3))
 def test_spin_gives_the_same_verdicts(seed: int, tmp_path: Path) -> None:

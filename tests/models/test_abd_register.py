@@ -30,6 +30,7 @@ def test_state_count_matches_stateright() -> None:
     assert (result.verdict, result.states) == (Verdict.HOLDS, 466)
 
 
+@pytest.mark.slow
 def test_read_without_write_back_returns_new_then_old_value() -> None:
     result = explore(NoWriteBack())
     assert result.finding is not None

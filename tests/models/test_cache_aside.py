@@ -82,6 +82,7 @@ class MonitoredCache(CacheAside):
         """Every operation takes effect at one moment between its invocation and its response."""
 
 
+@pytest.mark.slow
 def test_a_cache_is_not_linearizable() -> None:
     """During a write, one reader may see the new value, and a later reader the old one."""
     result = explore(MonitoredCache(writers=1))

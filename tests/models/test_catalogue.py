@@ -13,14 +13,9 @@ from dscheck import Count, Model, Verdict, explore, models
 from dscheck.checker.notation.properties import SAFETY
 from dscheck.cli.loading import load
 from dscheck.cli.size_advice import advise_larger_sizes
-from sampling import scale_count
 from trace_validation.counterexamples import assert_counterexample_is_refused
 
 CATALOGUE = [load(name) for name in models.names()]
-PINNED = [
-    (model, count) for model in CATALOGUE for count in model.pinned if count.states < scale_count(1_000_000)
-]
-"""The one count beyond a million states is checked in test_paxos_commit.py."""
 MUTANTS = [mutant for model in CATALOGUE for mutant in model.mutants]
 
 
@@ -28,8 +23,20 @@ def format_test_id(value: Any) -> str:
     return value.__name__ if isinstance(value, type) else str(value).replace(" ", "-")
 
 
-@pytest.mark.sampled(52)
-@pytest.mark.parametrize(("model", "count"), PINNED, ids=format_test_id)
+def iter_pinned() -> Iterator[Any]:
+    """Yield each model's counts. The one beyond a million states is checked in test_paxos_commit.py."""
+    for model in CATALOGUE:
+        for count in model.pinned:
+            is_smallest = count.states == min(other.states for other in model.pinned)
+            if is_smallest and count.states < 500:
+                yield model, count
+            elif is_smallest or count.states < 20_000:
+                yield pytest.param(model, count, marks=pytest.mark.slow)
+            elif count.states < 1_000_000:
+                yield pytest.param(model, count, marks=pytest.mark.exhaustive)
+
+
+@pytest.mark.parametrize(("model", "count"), list(iter_pinned()), ids=format_test_id)
 def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) -> None:
     result = explore(model(**count.params), depth=count.depth)
     assert (result.verdict, result.stop) == (Verdict.HOLDS, "depth" if count.depth else "exhausted")
@@ -38,7 +45,8 @@ def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) ->
     assert result.never_enabled == () or count != model.pinned[-1], "the largest size enables every action"
 
 
-@pytest.mark.sampled(156)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=format_test_id)
 def test_mutant_violates_its_declared_property(mutant: type[Model], tmp_path: Path) -> None:
     assert mutant.caught is not None
@@ -63,7 +71,8 @@ def list_unadvised_mutants() -> Iterator[type[Model]]:
                 yield mutant
 
 
-@pytest.mark.sampled(26)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("mutant", list(list_unadvised_mutants()), ids=format_test_id)
 def test_mutant_is_caught_at_the_default_size_unless_another_is_advised(mutant: type[Model]) -> None:
     result = explore(mutant(), deadlock=mutant.breaks == "deadlock")

@@ -78,6 +78,7 @@ def test_bug_is_detected(model: Model, violated: str) -> None:
     assert result.finding.name == violated
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("model", "name"), [(NeverLoads, "loads_after_a_miss"), (DeliversOldRowsAgain, "in_order")]
 )

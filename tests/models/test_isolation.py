@@ -27,6 +27,7 @@ TWO_TRANSACTION_PROPERTIES: Final = {
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("level", LEVELS)
 def test_level_permits_exactly_the_published_anomalies(level: str) -> None:
     permitted = {f"no_{name}" for name in PERMITTED[level].split()}
@@ -39,6 +40,7 @@ def test_level_permits_exactly_the_published_anomalies(level: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("level", "verdict"),
     [

@@ -12,6 +12,7 @@ from dscheck.models.messaging.kafka_replication import (
 )
 
 
+@pytest.mark.slow
 def test_restarted_follower_loses_data_when_elected_before_fetching() -> None:
     """The first scenario of KIP-101."""
     result = explore(TruncatesToTheHighWatermark(brokers=2))
@@ -34,5 +35,6 @@ def test_single_epoch_query_survives_only_one_election() -> None:
     assert explore(ChecksOnlyLatestEpoch(brokers=2, epochs=3)).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_early_rejoin_is_harmless_with_two_brokers() -> None:
     assert explore(EarlyIsrExpansion(brokers=2)).verdict is Verdict.HOLDS

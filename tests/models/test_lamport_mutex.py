@@ -30,7 +30,7 @@ def test_state_count_matches_tlc() -> None:
     assert (result.verdict, result.states, len(result.levels)) == (Verdict.HOLDS, 724_274, 61)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [m for m in LamportMutex.mutants if m is not BothLoseTies])
 def test_every_mutant_violates_mutual_exclusion(mutant: type[LamportMutex]) -> None:
     result = explore(mutant(), properties=["mutual_exclusion"])

@@ -26,6 +26,7 @@ def test_state_count_with_one_lease_matches_the_formula() -> None:
     assert explore(LeaseLock(clients=1, leases=1, crashes=0)).states == states == 26
 
 
+@pytest.mark.slow
 def test_two_lease_holders_overwrite_the_same_value_without_tokens() -> None:
     result = explore(IgnoresTokens(crashes=0))
     assert result.trace is not None
@@ -43,12 +44,14 @@ class ChecksLeaseBeforeWriting(IgnoresTokens):
         super().on_value(c, m)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [ChecksLeaseBeforeWriting, FencesWritesOnly])
 def test_checking_the_lease_or_fencing_only_writes_still_loses_updates(model: type[Model]) -> None:
     result = explore(model(crashes=0))
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "no_lost_update")
 
 
+@pytest.mark.slow
 def test_fencing_tokens_prevent_lost_updates() -> None:
     assert explore(LeaseLock(clients=3, leases=3, crashes=0)).verdict is Verdict.HOLDS
     assert explore(LeaseLock(crashes=2)).verdict is Verdict.HOLDS

@@ -8,6 +8,7 @@ from dscheck import ModelError, Verdict, explore
 from dscheck.models.transactions.lost_update import ChecksThenWrites, LostUpdate, NoValidation
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("strategy", ["version", "value"])
 @pytest.mark.parametrize(("updates", "states"), [(1, 11), (2, 41), (3, 103), (4, 209)])
 def test_state_count_of_two_optimistic_clients_matches_the_formula(
@@ -25,6 +26,7 @@ def test_state_count_of_two_optimistic_clients_matches_the_formula(
     assert (result.verdict, result.states) == (Verdict.HOLDS, states)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("clients", "updates"), [(1, 1), (2, 2), (3, 2), (4, 3)])
 def test_state_count_with_a_lock_matches_the_formula(clients: int, updates: int) -> None:
     """The lock is either free or held by an unfinished client."""

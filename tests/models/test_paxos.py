@@ -22,6 +22,7 @@ def test_crashes_add_no_behaviour_if_all_state_is_durable() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize(
     "mutant",
     [one for one in Paxos.mutants if one is not PicksTheLowestBallot],

@@ -8,7 +8,7 @@ from dscheck import Verdict, explore
 from dscheck.models.commit.paxos_commit import DecidesOnOneVote, PaxosCommit
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_state_count_matches_tlc() -> None:
     """PaxosCommit of tlaplus/Examples, transaction_commit: 1,321,761 states in 28 levels."""
     result = explore(PaxosCommit(nodes=2, acceptors=3, ballots=2))
@@ -17,13 +17,14 @@ def test_state_count_matches_tlc() -> None:
     assert [(goal.name, goal.depth) for goal in result.goals[:2]] == [("all_commit", 9), ("all_abort", 2)]
 
 
+@pytest.mark.slow
 def test_single_ballot_disables_takeover() -> None:
     result = explore(PaxosCommit(ballots=1))
     assert (result.verdict, result.states) == (Verdict.HOLDS, 545)
     assert result.never_enabled == ("take_over", "on_prepare", "on_promise")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_one_acceptor_is_not_enough() -> None:
     result = explore(DecidesOnOneVote(), properties=["consistent"])
     assert result.finding is not None

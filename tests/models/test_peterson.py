@@ -8,7 +8,7 @@ from dscheck import Verdict, explore
 from dscheck.models.mutual_exclusion.peterson import PassesSameLevel, Peterson, SkipsTheFirstLevel
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_state_counts_match_beem() -> None:
     """peterson.1 and peterson.4 of the benchmark (Pelanek 2007): three and four processes."""
     result = explore(Peterson(nodes=3))
@@ -17,6 +17,7 @@ def test_state_counts_match_beem() -> None:
     assert (result.verdict, result.states, result.transitions) == (Verdict.HOLDS, 1_119_560, 3_864_896)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [PassesSameLevel, SkipsTheFirstLevel])
 def test_missing_level_violates_mutual_exclusion(mutant: type[Peterson]) -> None:
     result = explore(mutant(nodes=3), properties=["mutual_exclusion"])

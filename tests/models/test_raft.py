@@ -8,6 +8,7 @@ from dscheck import Verdict, explore
 from dscheck.models.consensus.raft import CommitsEarlierTerm, ElectsStaleLeader, Figure8, ForgetsItsVote, Raft
 
 
+@pytest.mark.slow
 def test_holds_for_three_servers_up_to_depth_9() -> None:
     result = explore(Raft(nodes=3), depth=9)
     assert (result.verdict, result.stop) == (Verdict.HOLDS, "depth")
@@ -20,6 +21,7 @@ def test_holds_for_three_servers_up_to_depth_9() -> None:
     assert result.never_enabled == ()
 
 
+@pytest.mark.slow
 def test_holds_with_message_loss() -> None:
     result = explore(Raft(nodes=2, losses=1), depth=12)
     assert result.verdict is Verdict.HOLDS
@@ -36,6 +38,7 @@ def test_forgotten_vote_elects_two_leaders_in_one_term() -> None:
     assert explore(ForgetsItsVote(crashes=0), depth=9).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_electing_a_stale_leader_is_harmless_with_two_servers() -> None:
     assert explore(ElectsStaleLeader(nodes=2, crashes=0), depth=9).verdict is Verdict.HOLDS
 

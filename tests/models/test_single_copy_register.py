@@ -9,7 +9,7 @@ from dscheck.models.registers.single_copy_register import SingleCopyRegister
 from oracle import search
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("clients", "states", "unmonitored_states"),
     [(1, 6, 6), (2, 104, 60), (3, 3_758, 716), (4, 251_408, 9_584)],
@@ -52,6 +52,7 @@ class AllAtOnce(SingleCopyRegister):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("clients", "stateright", "states"), [(2, 93, 68), (3, 4_243, 1_523)])
 def test_state_counts_match_stateright(clients: int, stateright: int, states: int) -> None:
     """Stateright, like the oracle, stores the whole history in the state. Our monitor stores less."""

@@ -27,6 +27,7 @@ class ValidatesReads(ClaimsSerializability):
         return super().may_commit(t) and (is_valid or not t.writes)
 
 
+@pytest.mark.slow
 def test_validating_reads_gives_serializability() -> None:
     assert explore(ValidatesReads()).verdict is Verdict.HOLDS
 
@@ -38,12 +39,14 @@ class OneKey(ClaimsSerializability):
     keys: int = param(1, "keys", least=1)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("transactions", "states"), [(2, 161), (3, 5_537)])
 def test_one_key_alone_is_serializable(transactions: int, states: int) -> None:
     result = explore(OneKey(transactions=transactions))
     assert (result.verdict, result.states) == (Verdict.HOLDS, states)
 
 
+@pytest.mark.slow
 def test_finds_write_skew() -> None:
     result = explore(ClaimsSerializability())
     assert result.trace is not None

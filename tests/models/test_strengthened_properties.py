@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from dscheck import Model, Verdict, explore, require
+from dscheck import Model, Verdict, explore, receive, require
 from dscheck.models.commit import three_phase_commit as tpc
+from dscheck.models.consensus import multi_paxos
 from dscheck.models.consensus import raft_membership as membership
 from dscheck.models.replication import viewstamped_replication as vr
 from dscheck.models.transactions import isolation, truetime_commit_wait
@@ -39,7 +40,7 @@ class CommitsUnstored(membership.RaftMembership):
         return True
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(5, ci=3)
 @pytest.mark.parametrize(
     ("model", "name"),
     [
@@ -59,3 +60,13 @@ def test_a_property_catches_the_bug(model: type[Model], name: str) -> None:
 def test_commit_wait_gives_strictly_increasing_timestamps() -> None:
     assert explore(truetime_commit_wait.TruetimeCommitWait(uncertainty=0))
     assert explore(truetime_commit_wait.CommitWaitOffByOne(uncertainty=0)).verdict is Verdict.VIOLATED
+
+
+class NeverLeads(multi_paxos.MultiPaxos):
+    @receive
+    def on_promise(self, s: multi_paxos.Server, promises: tuple[multi_paxos.Promise, ...]) -> None:
+        require(False)
+
+
+def test_only_a_crash_excuses_a_gap_in_the_log() -> None:
+    assert explore(NeverLeads(servers=2), properties=["no_permanent_gap"]).verdict is Verdict.VIOLATED

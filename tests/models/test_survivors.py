@@ -18,6 +18,7 @@ SAMPLE = ("bulkhead", "cache_aside", "chain_replication", "config_rollout", "dua
 """Models whose mutants take a second or two."""
 
 
+@pytest.mark.slow
 def test_check_reports_missing_and_stale_reasons(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(survivors.catalogue, "model_class", lambda _: Lock)
     caught, volatile = "Lock.acquire: without `self.is_free`", "Client: `holds` is volatile"
@@ -28,6 +29,7 @@ def test_check_reports_missing_and_stale_reasons(monkeypatch: pytest.MonkeyPatch
     assert findings.stale == [caught, "Gone.*"]
 
 
+@pytest.mark.slow
 def test_survivor_is_tried_again_at_further_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(survivors.catalogue, "model_class", lambda _: Lock)
     entry = {"size": {"clients": 1}}
@@ -39,7 +41,8 @@ def test_survivor_is_tried_again_at_further_sizes(monkeypatch: pytest.MonkeyPatc
     assert not survivors.check_model("lock", {**entry, "retry": [{"clients": 3}]}, select).unexplained
 
 
-@pytest.mark.sampled(26)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", models.names())
 def test_every_reason_names_an_existing_mutation(name: str) -> None:
     entry = survivors.read_entry(name)
@@ -52,7 +55,8 @@ def test_every_reason_names_an_existing_mutation(name: str) -> None:
     assert [pattern for pattern in patterns if not any(survivors.matches(pattern, key) for key in keys)] == []
 
 
-@pytest.mark.sampled(52)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("name", models.names())
 def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
     smallest = min(model_class(name).pinned, key=lambda count: count.states)
@@ -62,6 +66,7 @@ def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", SAMPLE)
 def test_no_mutant_survives_without_a_reason(name: str) -> None:
     findings = survivors.check_model(name, survivors.read_entry(name))

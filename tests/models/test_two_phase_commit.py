@@ -33,6 +33,7 @@ def test_state_count_of_the_abstract_model_matches_the_formula(nodes: int, state
     assert explore(TransactionCommit(nodes=nodes)).states == states
 
 
+@pytest.mark.slow
 def test_a_majority_is_not_enough() -> None:
     result = explore(CommitsOnMajority(), properties=["consistent"])
     assert result.finding is not None

@@ -10,6 +10,7 @@ from dscheck import Verdict, explore
 from models.vanlightly_raft import VanlightlyRaft
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("params", "distinct", "generated", "levels"),
     [

@@ -242,6 +242,7 @@ class Crashing(Model):
         """An indeterminate write takes effect once, or never."""
 
 
+@pytest.mark.slow
 def test_a_client_that_crashes_leaves_its_operation_pending() -> None:
     assert explore(Crashing()).verdict is Verdict.HOLDS
     result = explore(Crashing(late=False))

@@ -23,6 +23,7 @@ def test_engine_and_oracle_agree(plan: Plan) -> None:
     compare(build(plan), states=250)
 
 
+@pytest.mark.slow
 @settings(RELAXED)
 @given(plans())
 def test_threads_make_no_difference(plan: Plan) -> None:
@@ -53,7 +54,7 @@ def test_monitors_change_nothing_else(plan: Plan) -> None:
         )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_generated_models_give_both_verdicts() -> None:
     verdicts: Counter[tuple[str, Verdict]] = Counter()
 
@@ -68,6 +69,7 @@ def test_generated_models_give_both_verdicts() -> None:
         assert verdicts[property, Verdict.HOLDS] > 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [2, 4])
 def test_threads_make_no_difference_in_a_larger_model(workers: int) -> None:
     from dscheck.models.registers.single_copy_register import SingleCopyRegister

@@ -39,7 +39,7 @@ def list_transitions(result: Result) -> set[tuple[object, object]]:
     return {(states[source], states[target]) for source, target in graph.edges() if source != target}
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("name", "params"), [("two_phase_commit", {"nodes": 2}), ("lease_lock", {"leases": 1})]
 )

@@ -114,6 +114,7 @@ def check(model: type[Model]) -> MutationReport:
     return mutate(model, workers=1)
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("model", "description", "state", "steps"),
     [

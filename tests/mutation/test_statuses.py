@@ -76,6 +76,7 @@ def test_stuttering_changes_nothing() -> None:
     assert find(check(Ring), "without `require(self.at == 2)`").status == "unchanged"
 
 
+@pytest.mark.slow
 def test_results_of_operations_count_as_behaviour() -> None:
     report = check(Store)
     mutant = find(report, "without `p.stage == 9`")
@@ -84,6 +85,7 @@ def test_results_of_operations_count_as_behaviour() -> None:
     assert find(report, "without `self.value = 1`").caught_by == "atomic"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 def test_messages_are_compared_by_content(network: str) -> None:
     model = type("Networked", (Store,), {"network": network})
@@ -108,6 +110,7 @@ def test_cut_search_is_undecided() -> None:
     assert (only.verdict, only.exit_code) == (Verdict.UNDECIDED, 3)
 
 
+@pytest.mark.slow
 def test_depth_leaves_uncaught_mutants_undecided() -> None:
     report = check(Counting, depth=1)
     assert {mutant.status for mutant in report.mutants} <= {"undecided"}, "the original misses its goal too"
@@ -115,15 +118,18 @@ def test_depth_leaves_uncaught_mutants_undecided() -> None:
     assert not check(Lock, depth=2).counts["unchanged"]
 
 
+@pytest.mark.slow
 def test_states_beyond_a_bound_have_no_transitions() -> None:
     assert find(check(Bounded), "without `require(self.n < self.top)`").status == "unchanged"
 
 
+@pytest.mark.slow
 def test_property_keeps_the_original_of_a_shared_helper() -> None:
     mutant = find(check(Checked), "`self.n < self.top` instead of `self.n <= self.top`")
     assert (mutant.status, mutant.fewer) == ("survived", True)
 
 
+@pytest.mark.slow
 def test_mutated_condition_of_a_loop_takes_effect() -> None:
     class Filtering(Model):
         seen: set[int] = var({1, 2})
@@ -142,6 +148,7 @@ def test_mutated_condition_of_a_loop_takes_effect() -> None:
     assert find(report, "`n != 1` instead of `n == 1`").status == "caught"
 
 
+@pytest.mark.slow
 def test_abstract_model_is_not_mutated() -> None:
     class Refined(Counting):
         @refines(lambda model: Counting(top=model.top))
@@ -151,6 +158,7 @@ def test_abstract_model_is_not_mutated() -> None:
     assert find(check(Refined), "`self.n <= self.top` instead of `self.n < self.top`").caught_by == "same"
 
 
+@pytest.mark.slow
 def test_volatile_variable_needs_a_crash() -> None:
     mutant = find(check(Lock), "`holds` is volatile")
     assert (mutant.status, mutant.explanation) == (
@@ -162,6 +170,7 @@ def test_volatile_variable_needs_a_crash() -> None:
     assert mutant.trace.steps[-1].label == "crash(c1)"
 
 
+@pytest.mark.slow
 def test_model_is_restored() -> None:
     code, states = Lock.acquire.__code__, explore(Lock, crashes=1).states
     mutate(Lock, crashes=1, workers=1)
@@ -199,6 +208,7 @@ def test_nothing_to_mutate_is_undecided() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"engine": "auto"}, {"symmetry": "on"}], ids=str)
 def test_other_engines_agree_or_are_undecided(options: dict[str, Any]) -> None:
     expected, report = check(Lock), check(Lock, **options)
@@ -207,7 +217,7 @@ def test_other_engines_agree_or_are_undecided(options: dict[str, Any]) -> None:
     assert all(status == other or (other == "undecided" and status != "caught") for status, other in pairs)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_processes_give_the_same_results() -> None:
     assert summarize(check(Lock, workers=3)) == summarize(check(Lock))
     assert check(Lock, workers=3).idle_properties == check(Lock).idle_properties
@@ -227,6 +237,7 @@ def test_killed_process_leaves_one_mutant_undecided(monkeypatch: pytest.MonkeyPa
     assert mutant.explanation == "its process ended with status -9"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 def test_interrupt_returns_the_results_so_far(workers: int) -> None:
     def interrupt(counters: Mapping[str, float]) -> None:
@@ -310,6 +321,7 @@ class LateGuard(Model):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("model", [Lock, Ring, Checked, Bounded, Fragile, Store, Ledger, LateGuard])
 def test_direct_runs_give_the_same_results(model: type[Model]) -> None:
     def check_all(direct: str) -> list[dict[str, Any] | None]:

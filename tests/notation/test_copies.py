@@ -141,6 +141,7 @@ def run(check: Callable[[Any, Server], object], direct: Any) -> Any:
     return explore(type("Checked", (Cluster,), {"check": check})(), direct=direct)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize(
     "check",
@@ -159,6 +160,7 @@ def test_as_in_python(check: Callable[[Any, Server], bool], direct: str) -> None
     assert result.verdict is Verdict.HOLDS, result
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize("passes", [True, False])
 @pytest.mark.parametrize(

@@ -21,7 +21,6 @@ def test_equal_objects_share_a_key(make: Make) -> None:
     assert format_value(first) == format_value(twin)
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("make", REFUSED.values(), ids=REFUSED)
 def test_rejects_opaque_and_mutable_objects(make: Make) -> None:
     for value in (make(0), (make(0),), Record(make(1))):

@@ -80,6 +80,7 @@ def iterate(container, start, taken, change):
 CHANGES = [lambda c: c.append(9), lambda c: c.pop(), lambda c: c.clear(), lambda c: c.__setitem__(1, 9)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("name", "kind"), [("log", list), ("queue", deque)])
 def test_iterators_of_sequences_match_python(name, kind):
     for case in product((iter, reversed), range(4), CHANGES):

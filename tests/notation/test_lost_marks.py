@@ -107,6 +107,7 @@ CHECKED = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("case", CHECKED)
 def test_a_mark_that_reaches_the_model_is_checked(case: str, tmp_path: Path) -> None:
     result = explore(load(tmp_path, GATE + CHECKED[case]))
@@ -142,6 +143,7 @@ AMBIGUOUS = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("case", AMBIGUOUS)
 def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
     text, message = AMBIGUOUS[case]

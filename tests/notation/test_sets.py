@@ -277,6 +277,12 @@ def test_universe_follows_the_annotation() -> None:
         assert S1.seen == {1, 2}
 
 
+def test_a_set_variable_is_an_instance_of_set() -> None:
+    with run(MODEL):
+        assert isinstance(S1.seen, set)
+        assert not isinstance(S1.seen, frozenset)
+
+
 def test_the_place_of_an_element_is_one_object() -> None:
     layout = Protocol().layout
     names = layout.collections[2]

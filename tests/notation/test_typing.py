@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -49,12 +51,13 @@ def cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def check(monkeypatch: pytest.MonkeyPatch, cache: Path, *files: Path) -> str:
-    mypy = pytest.importorskip("mypy.api")
+    """Run mypy in a subprocess: it changes the recursion limit and the garbage collector's thresholds."""
+    pytest.importorskip("mypy")
     paths = [str(HERE)] if "site-packages" in SOURCE.parts else [str(HERE), str(SOURCE)]
     monkeypatch.setenv("MYPYPATH", ":".join(paths))
     options = ("--strict", "--config-file=", f"--cache-dir={cache}")
-    output: str = mypy.run([*options, *map(str, files)])[0]
-    return output
+    command = [sys.executable, "-m", "mypy", *options, *files]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
 
 
 @pytest.mark.slow

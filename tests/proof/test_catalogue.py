@@ -25,6 +25,7 @@ NAMES = sorted({name for name, _ in PROVED})
 MUTANTS = [mutant for name in NAMES for mutant in load(name).mutants]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "params"), [*subsample(PROVED)], ids=str)
 def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
     proof = prove(load(name)(**params))
@@ -34,6 +35,7 @@ def test_model_is_proved(name: str, params: dict[str, Any]) -> None:
     assert not proof.dropped
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [*subsample(MUTANTS)], ids=lambda mutant: mutant.__name__)
 def test_no_mutant_is_proved(mutant: Any) -> None:
     """This holds even if the base-case search, which would catch most mutants, visits only one state."""
@@ -47,7 +49,7 @@ def test_no_mutant_is_proved(mutant: Any) -> None:
         assert proof.verdict is not Verdict.HOLDS, proof
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", NAMES)
 def test_lemmas_are_true(name: str) -> None:
     """Checked by a short search. `explore` checks lemmas only if they are selected."""

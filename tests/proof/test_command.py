@@ -11,6 +11,7 @@ import pytest
 from command import dscheck, popen
 
 
+@pytest.mark.slow
 def test_a_proof_exits_with_0() -> None:
     done = dscheck("prove", "two_phase_commit", "--nodes", 2)
     assert done.exit_code == 0
@@ -23,6 +24,7 @@ def test_a_mutant_exits_with_1() -> None:
     assert "violates" in done.output
 
 
+@pytest.mark.slow
 def test_writes_json_and_html(tmp_path: Path) -> None:
     data, page = tmp_path / "proof.json", tmp_path / "proof.html"
     done = dscheck("prove", "raft", "--nodes", 2, "--terms", 1, "--json", data, "--html", page)

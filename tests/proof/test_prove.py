@@ -75,6 +75,7 @@ def expect_cti(proof: Proof) -> Any:
     return proof.cti
 
 
+@pytest.mark.slow
 def test_a_missing_lemma_gives_a_cti() -> None:
     proof = prove(Pair())
     cti = expect_cti(proof)
@@ -93,7 +94,6 @@ def test_a_lemma_makes_the_invariant_inductive() -> None:
     assert proof.audited > 0
 
 
-@pytest.mark.slow
 def test_k_induction_proves_more_than_induction() -> None:
     """From an unreachable state without predecessors, three steps lead to `at == 3`."""
 
@@ -247,7 +247,7 @@ def test_a_bound_limits_the_proof_and_is_reported() -> None:
     assert prove(TooFar()).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_unbounded_domains_leave_the_proof_undecided() -> None:
     class Endless(Model):
         a: int = var(0)
@@ -321,7 +321,7 @@ class Game(Model):
         return sum(ball in self.in_flight(Ball) for ball in balls) <= 1
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("extra", [None, "lose", "partition"])
 def test_supports_all_networks_and_faults(network: str, extra: str | None) -> None:
@@ -336,6 +336,7 @@ def test_supports_all_networks_and_faults(network: str, extra: str | None) -> No
         assert proof.verdict is Verdict.HOLDS, proof
 
 
+@pytest.mark.slow
 def test_duplication_prevents_the_proof() -> None:
     model: Any = type("Twice", (Game,), {"duplicates": budget("duplicate", 1)})
     assert prove(model(), search=1).verdict is not Verdict.HOLDS

@@ -1,4 +1,4 @@
-"""Detects which real systems are installed. `.ci/run` has all of them, and sets DSCHECK_REQUIRE_SYSTEMS."""
+"""Detects which real systems are installed. `.ci/full` has all of them, and sets DSCHECK_REQUIRE_SYSTEMS."""
 
 from __future__ import annotations
 
@@ -88,11 +88,12 @@ def require_clock() -> None:
         pytest.skip(reason)
 
 
-def system_param(name: str, *arguments: object) -> Any:
+def system_param(name: str, *arguments: object, smoke: bool = False) -> Any:
     """Return a pytest parameter that needs a system. It is marked `server` unless the system is embedded."""
     reason = f"{name} is not installed (set DSCHECK_REQUIRE_SYSTEMS=1 to fail instead)"
-    marks = [
-        pytest.mark.skipif(not is_installed(name), reason=reason),
-        *[pytest.mark.server] * bool(REQUIREMENTS[name][1]),
-    ]
+    marks = [pytest.mark.skipif(not is_installed(name), reason=reason)]
+    if REQUIREMENTS[name][1]:
+        marks.append(pytest.mark.server)
+    if smoke:
+        marks.append(pytest.mark.smoke)
     return pytest.param(name, *arguments, marks=marks)

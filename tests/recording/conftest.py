@@ -11,7 +11,7 @@ from dscheck.recording.run import Run
 from recording.available import require_clock, require_network
 
 TIMEOUT_SECONDS = 240
-"""The time limit for an awaited event, just under the limit of pytest-timeout."""
+"""The time limit for an awaited event, just under the limit for a test in pyproject.toml."""
 
 
 @pytest.fixture(autouse=True)

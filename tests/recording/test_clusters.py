@@ -32,7 +32,7 @@ from recording.test_record import record_run
     ("name", "level", "faults"),
     [
         system_param("etcd", "linearizable", ("kill:leader", "pause:leader", "partition:leader", "restart")),
-        system_param("redis", "primary", ("kill:leader", "partition:leader")),
+        system_param("redis", "primary", ("kill:leader", "partition:leader"), smoke=True),
         system_param("zookeeper", "synced", ("kill", "partition:leader")),
     ],
 )
@@ -51,7 +51,7 @@ def test_claimed_consistency_holds_under_faults(
     [
         system_param("etcd", "serializable", "cas", "follower"),
         system_param("zookeeper", "local", "cas", "follower"),
-        system_param("redis", "replica", "cas", "follower"),
+        system_param("redis", "replica", "cas", "follower", smoke=True),
         system_param("redis-sentinel", "primary", "set", "leader"),
         system_param("nats", "direct", "cas", "follower"),
     ],
@@ -106,6 +106,10 @@ def test_partition_leaves_the_expected_links(fault: str, size: int, connected: l
     cut = build_shape(fault, range(size))["cut"]
     pairs = {(source, target) for source in range(size) for target in range(size) if source != target}
     assert pairs - set(cut) == set(connected)
+
+
+def test_partition_isolates_the_leader_whatever_its_number() -> None:
+    assert set(build_shape("partition:leader", [2, 0, 1])["cut"]) == {(2, 0), (2, 1), (0, 2), (1, 2)}
 
 
 @pytest.mark.parametrize(

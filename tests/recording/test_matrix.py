@@ -41,8 +41,9 @@ PERMITTED = {
 }
 
 
-@pytest.mark.parametrize("name", [*map(system_param, PERMITTED)])
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize("name", [*map(system_param, PERMITTED)])
 def test_levels_permit_their_known_anomalies(name: str) -> None:
     rows = compute_rows(resolve_database(name)[0], 1, tuple(PERMITTED[name]))
     assert {row.level: find_permitted(row) for row in rows} == PERMITTED[name]
@@ -73,8 +74,7 @@ def find_permitted(row: Row) -> set[str]:
     return {cell.schedule.name for cell in row.cells if cell.mark[0] != "v"}
 
 
-@pytest.mark.slow
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_model_permits_the_same_anomalies_as_databases() -> None:
     """Compare equivalent levels, whatever their names."""
     rows = {row.level: row for row in compute_model_rows()}
@@ -136,6 +136,7 @@ def test_matrix_command_writes_all_outputs(tmp_path: Path) -> None:
     assert dscheck("matrix", "--times", 1).exit_code == 2
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("keyword", "error", "status"),
     [
@@ -165,7 +166,7 @@ def test_only_a_conflict_prevents_an_anomaly(keyword: str, error, status: int, m
     assert dscheck(*command, "--allow-vacuous").exit_code == (0 if status == 3 else status)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_model_cell_gives_a_command_that_shows_the_anomaly(tmp_path: Path) -> None:
     data, page = tmp_path / "table.json", tmp_path / "table.html"
     completed = dscheck("matrix", "--models", "--isolation", "read-committed", "--json", data, "--html", page)
@@ -180,7 +181,7 @@ def test_model_cell_gives_a_command_that_shows_the_anomaly(tmp_path: Path) -> No
     )
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_model_named_for_an_anomaly_shows_it() -> None:
     """Use the default parameters, with which the catalogue's tests already catch most mutants."""
     caught = {mutant.__name__ for mutant in Isolation.mutants if mutant.caught and not mutant.caught.params}

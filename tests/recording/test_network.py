@@ -139,6 +139,7 @@ def test_calling_thread_keeps_its_namespace(network: NamespaceNetwork) -> None:
     assert "host" not in [name for _, name in socket.if_nameindex()]
 
 
+@pytest.mark.slow
 def test_data_arrives_after_a_partition_heals(any_network: FaultyNetwork) -> None:
     with (
         connect_pair(any_network, 0, 1) as (near, far),
@@ -153,6 +154,7 @@ def test_data_arrives_after_a_partition_heals(any_network: FaultyNetwork) -> Non
         assert far.recv(9) == b"hello"
 
 
+@pytest.mark.slow
 def test_data_arrives_despite_delay_and_loss(any_network: FaultyNetwork) -> None:
     with connect_pair(any_network, 0, 1) as (near, far):
         any_network.shape(delay=0.1)
@@ -167,6 +169,7 @@ def test_data_arrives_despite_delay_and_loss(any_network: FaultyNetwork) -> None
             assert far.recv(9) == b"again", "TCP retransmits it"
 
 
+@pytest.mark.slow
 def test_connections_are_reset(any_network: FaultyNetwork) -> None:
     with (
         connect_pair(any_network, 0, 1) as (near, far),

@@ -74,7 +74,7 @@ def unreachable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("form", FORMS)
 def test_record_errors_and_their_causes_hide_the_password(form: str) -> None:
     for url in map(form.format, PASSWORDS):
@@ -140,3 +140,8 @@ def test_a_run_does_not_print_its_url() -> None:
 )
 def test_only_the_password_is_masked(url: str, masked: str | None) -> None:
     assert redact(f"postgres at {url} failed", [url]) == f"postgres at {masked or url} failed"
+
+
+@pytest.mark.parametrize("key", ["password", "Password", "passwd", "PWD"])
+def test_a_connection_string_may_spell_its_key_in_any_case(key: str) -> None:
+    assert redact(f"cannot open Server=db;{key}=zebra") == f"cannot open Server=db;{key}=***"

@@ -174,6 +174,7 @@ def test_concurrent_runs_get_separate_folders(tmp_path: Path, monkeypatch: pytes
     assert all(f"sqlite-append-{number}/history" in output for number in (1, 2))
 
 
+@pytest.mark.slow
 def test_the_version_of_a_run_folder_is_checked(tmp_path: Path) -> None:
     assert dscheck("record", "sqlite", "--for", "0.01s", "--into", tmp_path / "run").exit_code == 0
     file = tmp_path / "run" / "run.json"
@@ -206,6 +207,7 @@ def test_bank_is_checked_for_a_constant_total(name: str, tmp_path: Path, require
     assert (completed.exit_code, "violates constant-total" in completed.output) == (1, True)
 
 
+@pytest.mark.slow
 def test_bank_that_ignores_transfers_fails_despite_its_total(tmp_path: Path, require_steps) -> None:
     require_steps(100)
     (workload := tmp_path / "frozen.py").write_text("""
@@ -256,6 +258,8 @@ def default_sighup() -> Iterator[None]:
     signal.signal(signal.SIGHUP, before)
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("name", "pattern", "number", "times"),
     [
@@ -265,7 +269,6 @@ def default_sighup() -> Iterator[None]:
         system_param("mariadb", "dscheck-*/data/*", signal.SIGINT, 1),  # while it initialises the database
     ],
 )
-@pytest.mark.slow
 @pytest.mark.usefixtures("default_sighup")
 def test_interrupted_run_cleans_up(name: str, pattern: str, number: signal.Signals, times: int) -> None:
     with TemporaryDirectory() as temp:

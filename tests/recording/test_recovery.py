@@ -114,6 +114,7 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, require_steps):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("workload", ["cas", "counter", "unique-ids", "set", "log"])
 def test_writes_that_the_last_fault_loses_are_found(record, workload: str) -> None:
     result = verify(record(build_system("leader"), workload, faults=("kill",)))
@@ -122,6 +123,7 @@ def test_writes_that_the_last_fault_loses_are_found(record, workload: str) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("workload", ["cas", "set", "log"])
 def test_one_client_finds_the_leader(record, workload: str) -> None:
     system = build_system("follower", "follower", "leader")
@@ -205,7 +207,8 @@ def test_the_start_limit_says_what_was_awaited(record) -> None:
         record(build_system("leader", bug="never listens"), start_timeout=0.1)
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("workload", sorted(SQL_WORKLOADS))
 def test_every_workload_ends_by_observing_all_its_keys(record, workload: str) -> None:
     history = read(record(Sqlite, workload, steps=60, clients=1))
@@ -297,6 +300,7 @@ def test_a_lost_write_is_shown_with_a_read_of_its_own_key() -> None:
     assert len({result.history.operation(row).key for row in anomaly.witness.operations}) == 1
 
 
+@pytest.mark.slow
 def test_final_reads_keep_their_marks_on_disk(record, tmp_path: Path) -> None:
     history = record(Sqlite, steps=300, clients=1)
     assert verify(history, disk=tmp_path / "partitions").verdict is Verdict.HOLDS

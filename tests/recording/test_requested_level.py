@@ -72,6 +72,7 @@ def test_a_substitute_level_is_explained(system: str, level: str, calls: list, r
     assert "checked linearizable instead" in str(result)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("level", "checked"), [("read-committed",) * 2, ("fast", "snapshot-isolation")])
 def test_levels_of_a_user_system(level: str, checked: str, require_steps) -> None:
     require_steps(30)

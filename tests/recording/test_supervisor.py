@@ -59,6 +59,7 @@ def accept(listener: socket.socket, stack: ExitStack) -> tuple[socket.socket, in
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("command", "whole_group", "stopped"),
     [
@@ -108,6 +109,7 @@ def test_faults_reach_a_node_that_daemonizes(tmp_path: Path) -> None:
             assert (node.recv(1), server.processes) == (b"", [])
 
 
+@pytest.mark.slow
 def test_a_node_that_cannot_start_is_reported(tmp_path: Path) -> None:
     with pytest.raises(FileNotFoundError, match="missing"):
         Server([tmp_path / "missing"], tmp_path / "log").start()

@@ -201,7 +201,7 @@ def test_statements_that_change_the_schema_are_found() -> None:
             refuse_schema_change(text, POSTGRES_QUOTED)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in WORKLOADS if load_workload_class(name).needs == "SQL"])
 def test_built_in_workloads_qualify_every_table(name: str, tmp_path: Path, monkeypatch) -> None:
     tables, run = set(), SqlSession.run

@@ -74,8 +74,9 @@ class Buggy(Correct):
     """Loses the jobs of crashed workers, and skips a record in each poll."""
 
 
-@pytest.mark.parametrize("workload", ["queue", "log"])
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize("workload", ["queue", "log"])
 def test_lost_jobs_and_records_are_detected(workload: str, tmp_path: Path, require_steps) -> None:
     require_steps(1000)
     for system, verdict in ((Correct, Verdict.HOLDS), (Buggy, Verdict.VIOLATED)):

@@ -126,11 +126,11 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     return run
 
 
+@pytest.mark.sampled(17, ci=5)
 @pytest.mark.parametrize("outcome", ["failed", "unknown", "applied"])
 @pytest.mark.parametrize(
     ("workload", "function"), [(workload, name) for workload in WORKLOADS for name in FUNCTIONS[workload]]
 )
-@pytest.mark.sampled(51)
 def test_a_function_that_always_fails_never_holds(record, workload: str, function: str, outcome: str) -> None:
     assert verify(record(workload, function.__eq__, outcome)).verdict is not Verdict.HOLDS
 
@@ -208,6 +208,7 @@ class Mine(objects.CompareAndSet):
 """
 
 
+@pytest.mark.slow
 def test_record_command_reports_what_was_not_tested(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def wait_for_failure(_, progress, clients) -> None:
         assert wait_until(lambda: bool(progress.last_error), TIMEOUT_SECONDS, pause=0.001)
@@ -246,8 +247,8 @@ ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
 """
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_proxied", [True, False])
-@pytest.mark.slow
 def test_network_fault_counts_only_if_it_affects_traffic(is_proxied: bool, tmp_path: Path, monkeypatch):
     class Mine(JsonLinesSystem):
         name = "mine"

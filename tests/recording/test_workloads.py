@@ -57,7 +57,8 @@ def record_and_verify(
     return verify(history).verdict
 
 
-@pytest.mark.sampled(21)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("workload", SQL_WORKLOADS)
 @pytest.mark.parametrize(
     ("name", "level"),
@@ -74,7 +75,10 @@ def test_no_false_alarm(name: str, level: str, workload: str, url: UrlLookup, tm
 @pytest.mark.parametrize(
     ("name", "level", "workload"),
     [
-        *(system_param("postgres", "read-committed", workload) for workload in READ_MODIFY_WRITE_WORKLOADS),
+        *(
+            system_param("postgres", "read-committed", workload, smoke=True)
+            for workload in READ_MODIFY_WRITE_WORKLOADS
+        ),
         *(
             system_param("postgres", "repeatable-read", workload)
             for workload in ("write-skew", "phantom", "payments")
@@ -94,6 +98,7 @@ def test_skip_locked_dequeues_no_job_twice(name: str, url: UrlLookup, tmp_path: 
     assert record_and_verify(tmp_path, url(name), name, "queue", "read-committed") is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_seed_reproduces_the_operations(tmp_path: Path) -> None:
     numbers, workload = count(), load_workload_class("append")(4, skew=1.0, longest=6)
 

@@ -274,6 +274,7 @@ def test_channel_may_grow_without_bound() -> None:
     assert result.stop == "states"
 
 
+@pytest.mark.slow
 def test_a_long_channel_is_emptied_from_its_head() -> None:
     queue, messages = Queue(), [Ping(number=number) for number in range(5_000)]
     for message in messages:
@@ -283,3 +284,16 @@ def test_a_long_channel_is_emptied_from_its_head() -> None:
     assert (list(rest), rest.head, rest.pop().head) == (messages[1:], messages[1], messages[2])
     assert rest is Queue.pop(queue)
     assert rest.push(Ping(number=0)) is not rest.push(Ping(number=False))
+
+
+@pytest.mark.parametrize("kind", ["set", "bag", "fifo"])
+def test_counts_of_one_class_with_different_fields_are_separate(kind: str) -> None:
+    class Counting(Pinging):
+        network = kind
+        numbers = (1,)
+
+        @always
+        def only_one_is_sent(self) -> bool:
+            return len(self.in_flight(Ping, number=1)) <= 1 and len(self.in_flight(Ping, number=0)) == 0
+
+    assert explore(Counting())

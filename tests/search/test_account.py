@@ -131,6 +131,7 @@ def test_no_proof_holds_if_the_bound_excludes_the_initial_state():
     assert proof.sentence().endswith("is undecided: no initial state is within its bound")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "options",
     [{"engine": "explicit"}, {"engine": "symbolic"}, {"engine": "auto"}, {"disk": "states"}],
@@ -166,6 +167,7 @@ def test_a_goal_within_the_bound_is_not_enough(engine):
     }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_a_depth_decides_safety_and_leaves_out_liveness(engine):
     result = explore(Shop, depth=1, engine=engine)

@@ -51,6 +51,7 @@ def truncate_journal(folder: Path, fraction: float) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize(("model", "options"), SEARCHES)
 def test_resumes_from_a_journal_truncated_anywhere(
     model: str, options: dict[str, Any], tmp_path: Path
@@ -100,7 +101,7 @@ def wait_for_a_change(file: Path) -> None:
         sleep(0.01)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_resumes_after_being_killed_at_random_times(tmp_path: Path) -> None:
     """Each attempt kills five processes in turn, and lets the sixth finish."""
     search = ["explore", "raft", "--depth", "11", "--symmetry", "off", "--workers", "1"]
@@ -184,7 +185,7 @@ def create_refining_model(counters: int = 3, limit: int = 100) -> Model:
     return Counters()
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", ["on", "off"])
 @pytest.mark.parametrize("changed", [{"limit": 10}, {"counters": 2}, {"counters": 4}])
 def test_a_changed_abstract_model_or_node_count_is_refused(
@@ -214,6 +215,7 @@ def test_a_folder_belongs_to_one_search_and_process(tmp_path: Path) -> None:
     assert f"dscheck resume {tmp_path / 'busy'}" in busy.communicate()[0]
 
 
+@pytest.mark.slow
 def test_a_full_disk_ends_the_checkpoint_and_not_the_search(tmp_path: Path) -> None:
     original = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (100_000, original[1]))
@@ -250,6 +252,7 @@ def test_a_full_disk_is_reported_while_the_search_runs(
     assert f"cannot write the checkpoint in {tmp_path}: File too large" in caplog.text
 
 
+@pytest.mark.slow
 def test_warns_if_time_runs_out_while_loading(tmp_path: Path) -> None:
     class Slow(Model):
         total: int = var(0)

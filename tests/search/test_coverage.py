@@ -12,7 +12,7 @@ from dscheck.models.registers.abd_register import AbdRegister
 from ladder_models import Anywhere, Greets, Ladder, Unreached
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "model", [Ladder(climbers=2), TwoPhaseCommit(nodes=2), AbdRegister(servers=2)], ids=str
 )

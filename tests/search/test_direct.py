@@ -112,6 +112,7 @@ class CheckedPool(Pool):
         spec.jobs = self.total()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_allowance")
 def test_only_methods_with_many_footprints_run_directly() -> None:
     automatic, tracked = explore(Pool()), explore(Pool(), direct="off")
@@ -146,13 +147,14 @@ def test_a_trigger_that_holds_only_in_direct_runs_is_not_vacuous() -> None:
     assert (result.verdict, result.vacuous) == (Verdict.HOLDS, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second"), [("on", "off"), ("off", "on")])
 def test_a_checkpoint_resumes_in_another_mode(first: Any, second: Any, tmp_path: Path) -> None:
     assert explore(Pool(), direct=first, states=60, checkpoint=tmp_path).stop == "states"
     assert explore(Pool(), direct=second, checkpoint=tmp_path).levels == explore(Pool()).levels
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["within_limit", "changes_little", "drains", "counts_jobs"])
 def test_counterexamples_do_not_depend_on_the_mode(name: str) -> None:
     class Greedy(CheckedPool):
@@ -166,6 +168,7 @@ def test_counterexamples_do_not_depend_on_the_mode(name: str) -> None:
     assert direct.to_json()["trace"] == tracked.to_json()["trace"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_allowance")
 def test_symmetry_needs_footprints(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 100)
@@ -175,6 +178,7 @@ def test_symmetry_needs_footprints(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (required.states, list_direct(required)) == (automatic.states, set())
 
 
+@pytest.mark.slow
 def test_values_that_are_equal_in_python_stay_distinct_states() -> None:
     class Holder(Model):
         value: object = var(())
@@ -320,6 +324,7 @@ def test_a_guard_fails_once_for_all_arguments_that_it_does_not_use(
     assert capsys.readouterr().out.split() == ["run"]
 
 
+@pytest.mark.slow
 def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytest.MonkeyPatch) -> None:
     def count_tracked_runs() -> int:
         return sum(cost.tracked_runs for cost in explore(Pool(limit=12)).profile)

@@ -44,7 +44,8 @@ def search_in_memory(model: Model | str, **options: Any) -> dict[str, Any]:
     return data
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(("model", "options"), SEARCHES)
 def test_a_search_on_disk_matches_one_in_memory(model: str, options: dict[str, Any], tmp_path: Path) -> None:
     expected = search_in_memory(model, **options)
@@ -115,6 +116,7 @@ def test_a_search_resumes_with_more_or_less_memory(tmp_path: Path) -> None:
         assert search_on_disk(10, spill, Wide(), checkpoint=saved, **options) == expected
 
 
+@pytest.mark.slow
 def test_a_state_limit_is_reached_exactly(tmp_path: Path) -> None:
     expected = search_in_memory("two_phase_commit", nodes=4, states=900)
     assert expected["covered"]["states"] == 900
@@ -139,7 +141,7 @@ print(found.stop, found.states, peak / allowed)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 def test_stays_within_the_memory_limit(tmp_path: Path) -> None:
     """The states alone would take 140 MB."""

@@ -80,7 +80,7 @@ def is_first_lit(self: Any) -> Any:
     return next(iter(self.all(Lamp))).lit
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("decorator", "holds", "verdict"),
     [
@@ -156,6 +156,30 @@ def test_a_leads_to_whose_condition_never_holds_is_vacuous() -> None:
     result = explore(Idle())
     assert result.verdict is Verdict.UNDECIDED
     assert "repaired is vacuous: its trigger (the first condition) never holds" in result.warnings
+
+
+@pytest.mark.parametrize(("hops", "back"), [({0: 1, 1: 2}, (1, 0)), ({0: 2, 1: 0}, (0, 1))])
+def test_a_cycle_is_strongly_fair_if_any_of_its_states_takes_the_action(hops, back) -> None:
+    """`hop` stays on the cycle of 0 and 1 from one state, and leaves it from the other."""
+
+    class Hops(Model):
+        place: int = var(0)
+
+        @action(fair="strong")
+        def hop(self) -> None:
+            require(self.place in hops)
+            self.place = hops[self.place]
+
+        @action
+        def go_back(self) -> None:
+            require(self.place == back[0])
+            self.place = back[1]
+
+        @eventually
+        def arrives(self) -> bool:
+            return self.place == 2
+
+    assert explore(Hops()).verdict is Verdict.VIOLATED
 
 
 def test_misuse_is_refused() -> None:

@@ -189,6 +189,7 @@ class Ordered(Ballots):
         self.votes.add((voter, value))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("model", [Ballots, Ordered])
 def test_filters_keep_the_symmetry_of_nodes_and_strings(model: type[Model]) -> None:
     result = explore(model(), symmetry="on", audit="all")

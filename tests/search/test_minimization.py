@@ -112,6 +112,7 @@ def test_a_trace_sends_no_unneeded_messages() -> None:
     assert [len(step.sent) for step in steps] == [3, 1, 0]
 
 
+@pytest.mark.slow
 def test_minimization_keeps_the_length_and_the_finding() -> None:
     plain = explore(VotesTwice(), depth=8)
     assert plain.finding is not None

@@ -98,6 +98,7 @@ def get_warning(result: Result) -> str:
     return warning
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("step", "value", "annotation"),
     [
@@ -128,6 +129,7 @@ def test_a_field_of_a_message_outside_its_annotation(network: str, tmp_path: Pat
     assert get_warning(result).endswith("but `answer` is annotated Literal['yes', 'no']")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"walks": 5}, {"depth": 2}, {"workers": 2}])
 def test_every_kind_of_search_names_the_step(options: dict[str, Any], tmp_path: Path) -> None:
     assert "s1.ready = 1 after step(s1)" in get_warning(check(write(tmp_path, "s.ready = 1"), **options))
@@ -145,6 +147,7 @@ def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
     assert get_warning(result) == "second = None at the start, but `second` is annotated Server"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("condition", "warning"),
     [
@@ -178,6 +181,7 @@ def test_a_mistake_in_a_condition(condition: str, warning: str, tmp_path: Path) 
     assert warning in text
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("step", "members", "warning"),
     [
@@ -208,6 +212,7 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
     assert warning in get_warning(check(write(tmp_path, step, members=members)))
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("step", "condition"),
     [
@@ -288,7 +293,8 @@ def test_a_message_without_keywords_gets_a_hint(tmp_path: Path) -> None:
     assert "a message takes keywords, as in Vote(field=value)" in run.output
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("name", catalogue.names())
 def test_a_copy_of_a_catalogue_model_has_no_mistake(name: str, tmp_path: Path) -> None:
     (path := tmp_path / f"{name}.py").write_text(catalogue.text_of(name))

@@ -148,7 +148,7 @@ def test_system_exit_in_any_method_makes_the_model_invalid(where: str, engine: E
     assert result.finding.failure.kind == "SystemExit"
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("what", RAISED)
 def test_any_exception_type_makes_the_model_invalid(what: str) -> None:
     model = Quits(what=what)

@@ -150,7 +150,6 @@ class Many(Once):
         self.one.value = tuple(range(100_000))
 
 
-@pytest.mark.slow
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("model", "shown"),

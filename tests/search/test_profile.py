@@ -94,7 +94,6 @@ def test_times_stay_out_of_the_text_and_the_json_unless_requested() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_progress_line_names_the_slowest_method(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(profile, "_MIN_PYTHON_SECONDS", 0.0)
     lines = []

@@ -64,7 +64,8 @@ def test_ctrl_c_returns_an_undecided_result_by_default(check):
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @CHECKS
 def test_a_reached_limit_returns_a_result(check, options, monkeypatch):
     monkeypatch.setattr(limits, "_GRACE_SECONDS", 0.0)

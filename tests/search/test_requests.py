@@ -33,7 +33,6 @@ def test_an_unknown_property_is_refused() -> None:
         explore(Ladder(), properties=["nonsense"])
 
 
-@pytest.mark.sampled(3)
 @pytest.mark.parametrize("audit", ["sample", "all"])
 def test_the_time_limit_includes_the_audit(audit: Any) -> None:
     with patch.object(System, "audit", autospec=True, side_effect=System.audit) as audited:

@@ -169,6 +169,7 @@ def test_a_property_that_names_a_node_is_checked_for_that_node(which: int) -> No
     assert reduced.finding.name == "never_heads"
 
 
+@pytest.mark.slow
 def test_asymmetric_initial_states_prevent_reduction() -> None:
     _, reduced = compare_with_full_search(StartsAsymmetric)
     assert reduced.symmetry is None
@@ -176,6 +177,7 @@ def test_asymmetric_initial_states_prevent_reduction() -> None:
         explore(StartsAsymmetric(), symmetry="on")
 
 
+@pytest.mark.slow
 def test_monitors_distinguish_clients_but_not_servers() -> None:
     _, reduced = compare_with_full_search(AbdRegister)
     assert reduced.symmetry is not None
@@ -238,7 +240,7 @@ def test_required_symmetry_raises_with_the_reason() -> None:
     assert refining.symmetry.visited == 80
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(11)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 @pytest.mark.parametrize("fault", ["crash", "partition", "lose"])
 def test_faults_and_networks_are_symmetric(network: str, fault: str) -> None:

@@ -108,7 +108,8 @@ ENDLESS_MODELS = [
 ]
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("check", [explore, prove])
 @pytest.mark.parametrize("model", ENDLESS_MODELS)
 def test_the_time_limit_stops_every_search(model, check, monkeypatch):
@@ -164,6 +165,7 @@ def test_the_setup_uses_up_the_time_limit() -> None:
     assert (result.stop, result.request.time) == ("time", HOUR)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.usefixtures("slow_setup")
 @pytest.mark.parametrize("command", ["explore", "prove"])
 def test_the_cost_of_a_command_includes_the_setup(command):

@@ -153,6 +153,7 @@ def test_walks_find_violations_too() -> None:
     assert result.trace is not None
 
 
+@pytest.mark.slow
 def test_an_interrupt_is_undecided() -> None:
     def interrupt(_: object) -> None:
         raise KeyboardInterrupt

@@ -70,6 +70,7 @@ class Lag(Model):
         return self.leader - self.follower
 
 
+@pytest.mark.slow
 def test_states_with_the_same_view_count_as_one() -> None:
     result = explore(Lag())
     assert result.sentence() == "Lag holds under its view, in all 2 states"
@@ -80,6 +81,7 @@ def test_states_with_the_same_view_count_as_one() -> None:
     assert (list(graph), sorted(graph.edges())) == ([0, 1], [(0, 1), (1, 0)])
 
 
+@pytest.mark.slow
 def test_a_loop_that_only_the_view_closes_is_replayed_and_says_so() -> None:
     result = explore(Lag(window=2))
     assert result.trace is not None
@@ -118,6 +120,7 @@ class Tired(Lag):
         super().write()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("allow_vacuous", [False, True])
 def test_a_loop_that_the_model_cannot_repeat_is_undecided(allow_vacuous: bool) -> None:
     result = explore(Tired(window=2), allow_vacuous=allow_vacuous)
@@ -154,6 +157,7 @@ class Spin(Model):
         return self.done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("period", "steps", "is_real"), [(0, 1, False), (3, 3, True)])
 def test_a_step_that_keeps_the_view_is_a_loop(period: int, steps: int, is_real: bool) -> None:
     result = explore(Spin(period=period))
@@ -162,6 +166,7 @@ def test_a_step_that_keeps_the_view_is_a_loop(period: int, steps: int, is_real: 
     assert ("under @view" in str(result)) is ("under its view" in result.sentence()) is not is_real
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [(None, Verdict.VIOLATED), (20, Verdict.UNDECIDED)])
 def test_an_unreachable_goal_is_looked_for_without_the_view(limit: int | None, verdict: Verdict) -> None:
     class Far(Spin):
@@ -236,6 +241,7 @@ def test_step_properties_are_audited(limit: int, verdict: Verdict) -> None:
     assert ("merges states in which small() differs" in result.sentence()) is (limit == 20)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("limit", "verdict"), [(20, Verdict.UNDECIDED), (10**9, Verdict.HOLDS)])
 def test_refinement_is_audited(limit: int, verdict: Verdict) -> None:
     class Count(Model):
@@ -351,6 +357,7 @@ class Stream(Model):
         return m.number - self.b.got if m.number >= self.b.got else None
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 def test_messages_and_faults_distinguish_states_as_in_the_oracle(network: str) -> None:
     losses = {"losses": None} if network == "persistent" else {}
@@ -364,6 +371,7 @@ def test_messages_without_a_view_are_kept_exactly() -> None:
     assert explore(type("Exact", (Stream,), {"offset": None})(), states=300).stop == "states"
 
 
+@pytest.mark.slow
 def test_a_loop_may_deliver_other_messages_in_each_round() -> None:
     class Busy(Stream):
         network = "fifo"
@@ -377,6 +385,7 @@ def test_a_loop_may_deliver_other_messages_in_each_round() -> None:
     assert replay(result.to_json(), Busy(losses=0, crashes=0)).finding == result.finding
 
 
+@pytest.mark.slow
 def test_fairness_of_renumbered_messages_never_gives_a_wrong_holds() -> None:
     class Busy(Stream):
         @always_eventually
@@ -393,6 +402,7 @@ def test_options_without_views_are_refused(option: str, tmp_path: Path) -> None:
         explore(Lag(), **{option: value})
 
 
+@pytest.mark.slow
 def test_other_options_apply_or_ignore_the_view() -> None:
     assert explore(Lag(), engine="auto").states == explore(Lag(), direct="on").states == 2
     walks = explore(Lag(), walks=1, length=10)

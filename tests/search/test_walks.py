@@ -56,6 +56,7 @@ class LateCrash(Model):
         return w.is_buffered or w.step not in (28, 29)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_late_fault_is_found_and_its_trace_is_shortened(seed):
     result = explore(LateCrash, walks=1_000, seed=seed)
@@ -176,6 +177,7 @@ class Log(Model):
         return not self.entries
 
 
+@pytest.mark.slow
 def test_walks_run_methods_directly():
     costs = {cost.name: cost for cost in explore(Log, walks=100, length=20).profile}
     assert costs["is_valid"].direct_runs > costs["is_valid"].tracked_runs
@@ -190,6 +192,8 @@ def test_a_full_cache_is_discarded_and_the_counts_go_on(direct, monkeypatch):
         alive.append(sum(type(one) is walks.WalkSystem for one in gc.get_objects()))
         return walk(*args)
 
+    gc.collect()
+    gc.freeze()  # or each collection would scan the objects of all earlier tests
     monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
     monkeypatch.setattr(walks.WalkSystem, "walk", count_systems)
     result = explore(Log, walks=60, length=5, coverage=True, direct=direct)
@@ -210,6 +214,7 @@ def test_many_states_are_estimated_in_bounded_memory():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("model", [LateCrash, Log, "saga", "url_frontier", "raft:VotesTwice"])
 def test_one_seed_gives_one_result(model):
     def walk(**options):
@@ -230,6 +235,7 @@ def test_the_report_lists_actions_and_goals():
     assert "never taken in the explored states: never" in result.warnings
 
 
+@pytest.mark.slow
 def test_interrupted_walks_report_their_number_and_count_no_predicate():
     def interrupt(counters):
         if counters["walks"]:
@@ -250,6 +256,7 @@ def test_a_search_that_stops_at_a_limit_prints_a_command_that_works():
     assert "to look deeper" not in dscheck("explore", "raft", "--depth", 2).output
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("arguments", ["--walks CommitsOnMajority", "CommitsOnMajority --walks --seed 1"])
 def test_the_number_of_walks_is_optional(arguments):
     assert "walks with seed" in dscheck("explore", *arguments.split()).output

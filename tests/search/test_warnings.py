@@ -159,6 +159,7 @@ def test_a_flag_is_no_collection() -> None:
     assert explore(Counts(), states=200).growing == ("total",)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("states", [100, 1_000, 3_000])
 def test_large_finite_models_are_not_reported_as_unbounded(states: int) -> None:
     assert explore(Grows(what="nothing"), states=states).growing == ()

@@ -135,6 +135,7 @@ def test_rejects_operations_of_other_data_types() -> None:
         check(builder.build(), ["pram"])
 
 
+@pytest.mark.slow
 def test_expired_time_limit_leaves_levels_undecided() -> None:
     history = one_by_one([item for n in range(1, 20_000) for item in (write(n % 5, n), read(n % 7, n))])
     for result in check(history, LEVELS[:9], Limits(seconds=0.0)):

@@ -31,6 +31,7 @@ def assert_matches_oracle(history: History, *, allow_undecided: bool = False) ->
         assert bool(result.anomalies) == (result.verdict is Verdict.VIOLATED)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("shape", "keys"), [((2, 2), "x"), ((3, 1), "x"), ((1, 2), "xy"), ((1, 1, 1), "xy")])
 def test_all_small_histories_match_the_oracle(shape: tuple[int, ...], keys: str) -> None:
     for history in subsample(all_sessions(shape, keys)):

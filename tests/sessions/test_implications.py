@@ -133,6 +133,7 @@ def assert_witnesses_suffice(history: History) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", TIMES)
 def test_small_histories_are_self_consistent(name: str) -> None:
     for history in subsample(islice(all_small_histories(TIMES[name]), 0, None, SAMPLING_STEP)):

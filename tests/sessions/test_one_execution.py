@@ -67,6 +67,7 @@ def test_two_bounds_with_back_to_back_operations_match_the_oracle(history: Histo
     assert_matches_oracle(history, BOUNDS)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(200))
 @given(st.one_of(transactions(), transactions(timed=True)))
 def test_transactions_match_the_oracle(history: History) -> None:

@@ -61,7 +61,7 @@ def all_small(shape: tuple[int, ...]) -> Iterator[History]:
             )
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("shape", [(2, 2), (3, 1), (1, 2, 1)])
 def test_all_small_histories_match_the_oracle(shape: tuple[int, ...]) -> None:
     for history in subsample(all_small(shape)):
@@ -114,12 +114,14 @@ def is_small(history: History) -> bool:
     return len(steps.changes) * len(steps.reads) <= 9
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400))
 @given(sets().filter(is_small))
 def test_repeated_elements_and_indeterminate_changes_never_get_a_wrong_verdict(history: History) -> None:
     assert_verdicts(history, {level: holds(history, level) for level in UNTIMED}, allow_undecided=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400))
 @given(sets(timed=True).filter(is_small), st.integers(0, 8))
 def test_staleness_and_convergence_match_the_oracle(history: History, time: int) -> None:
@@ -132,6 +134,7 @@ def test_staleness_and_convergence_match_the_oracle(history: History, time: int)
     assert_verdicts(history, expected, allow_undecided=True)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400))
 @given(sets(removes=True).filter(is_small))
 def test_removals_never_get_a_wrong_verdict(history: History) -> None:

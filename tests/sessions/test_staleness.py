@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -47,6 +48,7 @@ def test_overlapping_operations_match_the_oracle(history: History) -> None:
     assert_bounds_match_oracle(history)
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(200))
 @given(sessions(max_operations=6, keys="x", touching=True))
 def test_back_to_back_operations_match_the_oracle(history: History) -> None:

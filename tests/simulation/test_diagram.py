@@ -92,6 +92,7 @@ def test_lost_messages_are_inside_the_band_of_their_partition(failed_run: Run) -
     assert all(0 < float(row.get("y")) - float(band.get("y")) < float(band.get("height")) for row in rows)
 
 
+@pytest.mark.slow
 def test_long_run_keeps_its_witness_and_counts_the_rest(failed_run: Run) -> None:
     noise = [make_message(index * 5 * MILLISECOND, type=f"type{index}") for index in range(2000)]
     run = replace(failed_run, messages=[*failed_run.messages, *noise])

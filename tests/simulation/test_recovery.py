@@ -52,6 +52,7 @@ def test_the_account_names_the_option_for_slow_replicas() -> None:
     assert "settle" in assumption
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("workload", ["echo", "broadcast"])
 @pytest.mark.parametrize(("ignored", "doubts"), [(3, 0), (1000, 1)])
 def test_heartbeats_do_not_make_up_for_replies(workload: str, ignored: int, doubts: int) -> None:
@@ -96,6 +97,7 @@ def test_a_clock_that_was_off_extends_the_time_to_converge(offset: int) -> None:
     assert check_run(run, BROADCAST).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("outage", "verdict"), [(25, Verdict.HOLDS), (1000, Verdict.UNDECIDED)])
 def test_nodes_get_the_time_to_recover_only_once(outage: int, verdict: Verdict) -> None:
     class Unavailable(Gossip):

@@ -85,6 +85,7 @@ def test_only_the_broadcast_of_another_type_begins_a_phase() -> None:
     assert detector.has_seen_change
 
 
+@pytest.mark.slow
 def test_fast_rounds_isolate_one_new_leader_after_another() -> None:
     early = 0
     for seed in FAST_SEEDS:
@@ -107,6 +108,7 @@ def test_a_phase_that_is_too_early_for_a_crash_does_not_hide_the_next() -> None:
     assert len(run_seed(Alternates, 2, faults=("kill",), rate=1).faults) > 12
 
 
+@pytest.mark.slow
 def test_a_long_run_leaves_time_for_slow_elections() -> None:
     runs = (run_seed(Echo, seed, faults=("partition",), duration=40 * SECOND, rate=5) for seed in (1, 4, 7))
     assert any(all(step.duration > 4 * SECOND for step in list_faults(run)[:-1]) for run in runs)
@@ -129,7 +131,7 @@ def test_a_run_has_the_chosen_fault_and_no_other(fault: str, duration: int) -> N
         assert all(step.time + step.duration <= duration for step in faults)
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.sampled(41, ci=3)
 @pytest.mark.parametrize("program", [Elects, Exits])
 @pytest.mark.parametrize("seed", [seed for seed in range(60) if seed % 3])
 def test_the_stored_plan_gives_each_machine_the_same_turns(

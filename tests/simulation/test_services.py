@@ -57,6 +57,14 @@ def test_seq_kv_shows_the_last_32_versions_until_the_sender_writes() -> None:
     assert store.request("read", "writer")["value"] == 99
 
 
+def test_the_reads_of_one_sender_never_go_back_in_seq_kv() -> None:
+    store = Store("seq-kv")
+    for value in range(30):
+        store.request("write", value=value)
+    values = [store.request("read", "reader").get("value", -1) for _ in range(30)]
+    assert values == sorted(values)
+
+
 def test_lww_kv_loses_writes_but_converges() -> None:
     winners = set()
     for seed in range(8):

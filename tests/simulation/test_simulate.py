@@ -143,6 +143,7 @@ def interrupt_when(condition: Callable[[Any], bool], error: BaseException) -> Ca
     return progress
 
 
+@pytest.mark.slow
 def test_pass_has_an_account() -> None:
     result = run(Gossip, faults=["power"], runs=3).check()
     assert (result.sentence(), result.repeated, result.differing) == ("no violation in 3 runs", 1, ())
@@ -162,6 +163,7 @@ def test_messages_are_counted_per_operation() -> None:
     assert 0.001 <= data["reply_latency_ms"]["median"] <= data["reply_latency_ms"]["max"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("latency", [0, 100])
 def test_stable_latency_is_the_time_until_every_read_has_an_element(latency: int) -> None:
     result = run(SendsOnce, runs=1, latency=latency, seconds=1, rate=100)
@@ -169,12 +171,14 @@ def test_stable_latency_is_the_time_until_every_read_has_an_element(latency: int
     assert "stable latency" in str(result)
 
 
+@pytest.mark.slow
 def test_cas_that_finds_another_value_is_counted_apart() -> None:
     result = simulate("lin-kv", [sys.executable, "Store"], nodes=1, runs=1, into="saved").check()
     swaps = Path("saved/messages.jsonl").read_bytes().count(b"cas_ok")
     assert re.search(rf"cas calls: {swaps} ok, \d+ mismatched", str(result))
 
 
+@pytest.mark.slow
 def test_long_plan_shows_the_calls_of_its_witness() -> None:
     result = run(LosesLate, nodes=1, rate=50, shrink=0)
     lost = re.search(r"element (\d+) was added", str(result))[1]
@@ -182,6 +186,7 @@ def test_long_plan_shows_the_calls_of_its_witness() -> None:
     assert not result.statistics.stable_latencies
 
 
+@pytest.mark.slow
 def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
     result = run(SendsOnce, faults=["partition", "duplicate", "clock"])
     assert result.verdict is Verdict.VIOLATED
@@ -202,6 +207,7 @@ def test_shrinking_keeps_the_anomaly(monkeypatch: pytest.MonkeyPatch) -> None:
     assert failure.needed_faults == ()  # without the partition it hangs, which is no pass
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("limit", [0, 1])
 def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None:
     calls: list[Any] = []
@@ -211,6 +217,7 @@ def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None
     assert "may need" in str(result)
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_time_to_test_which_faults_are_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     executions: list[object] = []
 
@@ -237,6 +244,7 @@ def test_interrupted_shrinking_keeps_the_best_plan(error: BaseException) -> None
     assert result.exit_code == dscheck("replay", "saved").exit_code == 1
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("error", "runs", "code"),
     [(KeyboardInterrupt(), None, 3), (LimitReached("time"), 9, 3), (LimitReached("time"), None, 0)],
@@ -270,6 +278,7 @@ def test_time_limit_says_how_far_a_run_got_and_needs_no_repetition(
     assert re.search(rf"run {finished}\b.* after [12]\.\d s of simulated time", str(result))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("executions", [11, 99])
 def test_command_saves_the_undecided_run(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
     expire_after(executions, monkeypatch)
@@ -294,6 +303,7 @@ def test_lowest_failure_wins_and_an_interrupt_keeps_a_later_one(order: list[int]
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("program", [SendsOnce, Gossip])
 def test_result_does_not_depend_on_the_workers(program: type[Echo]) -> None:
     results = [
@@ -306,6 +316,7 @@ def test_result_does_not_depend_on_the_workers(program: type[Echo]) -> None:
     assert essentials[0] == essentials[1] == essentials[2]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.skipif(sys.platform != "linux", reason="affinity needs Linux")
 @pytest.mark.parametrize("workers", [1, 2])
 def test_each_worker_has_its_own_core(workers: int) -> None:
@@ -316,6 +327,7 @@ def test_each_worker_has_its_own_core(workers: int) -> None:
     assert os.sched_getaffinity(0) == allowed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "faults", "reason"), [(Refuses, [], "succeeded"), (Echo, ["drop"], "drop never took effect")]
 )
@@ -325,7 +337,6 @@ def test_nothing_tested_is_undecided(program: type[Echo], faults: list[str], rea
     assert run(program, faults=faults, runs=2, allow_vacuous=True)
 
 
-@pytest.mark.slow
 def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     result = run(SometimesChatty, max_messages=99, allow_vacuous=True).check()
     assert 0 < len(result.undecided) == 10 - result.runs
@@ -336,6 +347,7 @@ def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     assert "limit of 99 messages" in dscheck("replay", f"echo-{seed}").stdout
 
 
+@pytest.mark.slow
 def test_a_few_undecided_runs_are_no_pass() -> None:
     result = run(SometimesChatty, max_messages=99)
     assert (result.runs > len(result.undecided), result.verdict) == (True, Verdict.UNDECIDED)
@@ -346,6 +358,7 @@ def test_missing_separator_is_suggested() -> None:
     assert "put -- before" in dscheck("simulate", "echo", "python3", "-u", "node.py").stderr
 
 
+@pytest.mark.slow
 def test_runs_that_differ_are_reported() -> None:
     result = run(Irregular, runs=2, strict=True)
     assert (result.differing, result.verdict) == ((0,), Verdict.UNDECIDED)
@@ -432,6 +445,7 @@ def test_damaged_plan_is_refused(change: dict[str, Any], text: str) -> None:
     assert (result.exit_code, text in result.stderr) == (4, True)
 
 
+@pytest.mark.slow
 def test_reports_escape_the_log_and_replace_their_own_files() -> None:
     outputs = "echo --runs 1 --json r.json --junit r.xml --html r.html"
     assert run_command(outputs, Echo).exit_code == 0

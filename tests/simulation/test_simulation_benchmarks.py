@@ -41,7 +41,7 @@ def dscheck() -> Iterator[CommandLine]:
         yield command_line
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("needs_supervisor")
 @pytest.mark.parametrize("language", languages.TOOLS)
 def test_runs_under_faults_repeat_and_pass(language: str, tmp_path: Path) -> None:
@@ -64,7 +64,7 @@ def test_the_bugs_cover_all_workloads_and_faults() -> None:
     assert {fault for setup in BUGS.values() for fault in setup.faults} == set(FAULT_KINDS)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("bug", ["no_fsync", "lost_update", "no_read_locks"])
 def test_only_the_twin_with_the_bug_fails(bug: str, node: section.Node, dscheck: CommandLine) -> None:
     """These bugs show in so many runs that the test does not depend on the seeds, or on Go's version."""

@@ -100,7 +100,8 @@ WAITS = {
 }
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("name", WAITS)
 def test_a_wait_takes_virtual_time(boot, name):
     machine = boot(f"start = time.monotonic()\n{WAITS[name]}\nprint(round(time.monotonic() - start))")
@@ -108,6 +109,7 @@ def test_a_wait_takes_virtual_time(boot, name):
     assert machine.caveats == Caveats()
 
 
+@pytest.mark.slow
 def test_the_seed_decides_entropy_addresses_and_schedule(boot):
     code = """
         order = []
@@ -124,6 +126,7 @@ def test_the_seed_decides_entropy_addresses_and_schedule(boot):
     assert all(one != two for one, two in zip(first[1:], other[1:], strict=True))
 
 
+@pytest.mark.slow
 def test_an_offset_moves_only_the_wall_clock(boot):
     machine = boot("""
         wall, monotonic = time.time(), time.monotonic()
@@ -145,6 +148,7 @@ def test_endless_output_ends_the_turn(boot):
     assert 2**20 < sum(len(chunk.data) for chunk in turn.output) < 2**21
 
 
+@pytest.mark.slow
 def test_a_kill_can_come_between_a_reply_and_the_next_call(boot):
     machine = boot("print(os.listdir()); open('data', 'w')")
     assert machine.run(0, SECOND, stop_at_output=True).output
@@ -154,7 +158,7 @@ def test_a_kill_can_come_between_a_reply_and_the_next_call(boot):
     assert finish(machine) == "['data']"
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "status"),
     [
@@ -171,6 +175,7 @@ def test_any_thread_can_end_the_program(boot, code, status, main):
     assert machine.run(0, 5 * SECOND).exit_status == status
 
 
+@pytest.mark.slow
 def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
     machine = boot("end = time.time() + 1\nwhile time.time() < end: pass")
     finish(machine)
@@ -178,6 +183,7 @@ def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     "code",
     [
@@ -198,6 +204,7 @@ def test_time_passes_in_an_endless_loop_of_calls(boot):
     assert len(turn.log) < 30_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("isolate", [True, False])
 def test_a_file_is_modified_at_the_virtual_time(boot, isolate):
     code = """
@@ -287,6 +294,7 @@ def test_a_kill_can_follow_each_change_that_a_handler_makes(trigger, count, file
     assert run.logs["n0"].strip() == files
 
 
+@pytest.mark.slow
 def test_unknown_calls_are_listed(boot):
     machine = boot("assert libc.inotify_init1(0) > 0; libc.syscall(999)")
     finish(machine)
@@ -300,7 +308,8 @@ f = os.open("data", os.O_RDWR | os.O_CREAT); os.write(f, b"old"); os.fsync(f)
 REPLACE = "g = os.open('next', os.O_RDWR | os.O_CREAT); os.write(g, b'new'); {}; os.rename('next', 'data')"
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("isolate", [True, False])
 @pytest.mark.parametrize(
     ("code", "survivor"),
@@ -330,6 +339,7 @@ def test_a_power_loss_keeps_what_was_synced(boot, code, survivor, isolate):
     assert machine.caveats == Caveats()
 
 
+@pytest.mark.slow
 def test_nothing_is_lost_after_a_sync_that_is_not_modelled(boot):
     machine = boot(WRITER + "os.write(f, b'new'); libc.sync_file_range(f, 0, 0, 7)")
     finish(machine)
@@ -337,6 +347,7 @@ def test_nothing_is_lost_after_a_sync_that_is_not_modelled(boot):
     assert machine.caveats.syncs == {"sync_file_range"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("link", ["os.link", "os.symlink"])
 def test_a_power_loss_leaves_the_users_files_alone(boot, tmp_path, link):
     (tmp_path / "notes").write_text("mine")
@@ -346,6 +357,7 @@ def test_a_power_loss_leaves_the_users_files_alone(boot, tmp_path, link):
     assert (tmp_path / "notes").read_text() == "mine"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("isolate", [True, False])
 def test_a_write_outside_the_nodes_folders_is_listed(boot, tmp_path, isolate):
     machine = boot(["sh", "-c", f"echo > own; echo > /dev/null; echo > {tmp_path}/state"], isolate=isolate)
@@ -360,11 +372,13 @@ def test_a_refused_write_to_a_cache_folder_is_listed(boot, tmp_path):
     assert machine.caveats.outside_files == {f"{tmp_path}/.cache"}
 
 
+@pytest.mark.slow
 def test_isolated_machines_share_no_temporary_folder(boot):
     command = ["sh", "-c", "cd $TMPDIR; echo a >> shared-by-nodes; cat shared-by-nodes"]
     assert [finish(boot(command, isolate=True)) for _ in range(2)] == ["a", "a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("isolate", [True, False])
 def test_a_node_cannot_reach_the_hosts_network(boot, isolate):
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -434,6 +448,7 @@ launcher["_launch_machines"](engine)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="all other tests already run without privileges")
 @pytest.mark.parametrize("isolate", [True, False])
 def test_root_is_not_needed(boot, tmp_path, monkeypatch, isolate):

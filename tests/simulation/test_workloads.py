@@ -27,6 +27,7 @@ def test_correct_server_passes_despite_errors_and_timeouts(workload: str) -> Non
     assert Exchange(workload, make_unreliable(Server(workload), 1)).check().verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("workload", "phrase"),
     [
@@ -136,6 +137,7 @@ def test_weaker_level_replaces_the_default() -> None:
     assert exchange.check("read-committed", "available:total").verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_level_names() -> None:
     factory = find_workload("txn-list-append")
     assert resolve_levels(factory, ["PL-2, causal-cerone"]) == ("read-committed", "causal")
@@ -160,6 +162,7 @@ def test_unfit_level_is_refused_without_a_run(workload: str, level: str) -> None
         resolve_levels(find_workload(workload), [level])
 
 
+@pytest.mark.slow
 def test_final_read_that_fails_after_a_stale_poll_shows_no_loss() -> None:
     replies: list[Body] = [{"msgs": None}, {"type": "error", "code": 11}]
     server, faults = Server("kafka"), cycle(replies)

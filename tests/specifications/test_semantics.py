@@ -195,6 +195,7 @@ def test_rate_limiter_allows_only_legal_sequences() -> None:
     assert allows(spec, ("allow", (5 * second, 2), True), ("allow", 4 * second, False)), (
         "clocks do not run back"
     )
+    assert allows(spec, ("allow", 2 * second, True), ("allow", second, True)), "that takes no token"
 
 
 LOWER_BOUNDS = ("lock", "owned-lock", "reentrant-lock", "unique-ids", "sequence", "log", "payments")

@@ -39,6 +39,7 @@ def run_all_operations(diagrams: Diagrams, book: Book, sources: Any) -> None:
     diagrams.reorder(book.order[::-1])
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books(), st.integers(0, 3_000))
 def test_sets_are_correct_after_an_abort(book: Book, steps: int) -> None:

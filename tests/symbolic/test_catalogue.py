@@ -16,7 +16,8 @@ MAX_STATES = scale_count(3_000)
 """Larger models are searched only to the depth that this many states cover."""
 
 
-@pytest.mark.sampled(150)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=11)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_both_engines_agree(model: type[Model], params: dict[str, Any]) -> None:
     """Compare a layered search and, if the model is small enough, saturation."""

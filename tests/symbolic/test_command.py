@@ -15,7 +15,7 @@ FILE = Path(ladder_models.__file__)
 SYMBOLIC = ("--engine", "symbolic")
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(5, ci=5)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -100,6 +100,7 @@ def test_a_symbolic_counterexample_replays(tmp_path: Path) -> None:
     assert "never_above still fails at its end" in replayed.output
 
 
+@pytest.mark.slow
 def test_auto_reports_the_winning_engine() -> None:
     output = dscheck("explore", "two_phase_commit", "--engine", "auto").output
     [engines] = [line for line in output.splitlines() if line.startswith("  engines")]
@@ -115,6 +116,7 @@ def test_progress_goes_to_standard_error() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "options", [[*SYMBOLIC, "--layers"], [*SYMBOLIC, "--no-layers"], ["--engine", "auto"]], ids=" ".join
 )

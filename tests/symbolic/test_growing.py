@@ -76,7 +76,7 @@ def check(rng: random.Random, sifts: bool) -> None:
         assert not diagrams.difference(states, diagrams.states([list(state) for state in expected]))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(12, ci=5)
 @pytest.mark.parametrize("part", range(6))
 @pytest.mark.parametrize("sifts", [False, True])
 def test_nothing_is_lost_between_rounds(part: int, sifts: bool) -> None:

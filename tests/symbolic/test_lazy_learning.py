@@ -73,6 +73,7 @@ class SendsTwice(Sender):
         c.sent += 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layers", [True, False])
 def test_a_mapping_may_count_messages(layers: bool) -> None:
     """Some branches of its tree match no state."""
@@ -102,6 +103,7 @@ def test_the_search_works_without_a_warm_up(layers: bool, monkeypatch: pytest.Mo
     assert (result.verdict, result.states) == (Verdict.HOLDS, explore(Ladder(climbers=2)).states)
 
 
+@pytest.mark.slow
 def test_the_node_limit_does_not_overflow_after_many_rounds(monkeypatch: pytest.MonkeyPatch) -> None:
     """The limit doubles in each round."""
     monkeypatch.setattr("dscheck.checker.search.symbolic.explore.warm_up", lambda *_: None)

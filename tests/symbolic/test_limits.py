@@ -63,7 +63,6 @@ def check_partial(result: Result, stop: str) -> None:
         assert result.levels[: deep + 1] == explicit.levels
 
 
-@pytest.mark.sampled(3)
 @EACH_STRATEGY
 @pytest.mark.parametrize("time", [0.01, pytest.param(1.5, marks=pytest.mark.slow)])
 def test_stops_at_the_time_limit(layers: bool, time: float) -> None:
@@ -102,7 +101,7 @@ class Gossip(Model):
         p.best = max(note.value for note in notes)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @EACH_STRATEGY
 def test_the_time_limit_applies_while_footprints_are_compiled(layers, monkeypatch):
     """Time runs out just before that, so only the initial state is reached."""
@@ -154,6 +153,7 @@ def test_the_warm_up_shares_one_deadline(seconds: float | None, monkeypatch: pyt
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @EACH_STRATEGY
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="needs /proc")
 @pytest.mark.parametrize("headroom", [1, 10_000_000])
@@ -161,7 +161,7 @@ def test_stops_at_the_memory_limit(layers: bool, headroom: int) -> None:
     check_partial(search_large_model(memory=measure_resident_bytes() + headroom, layers=layers), "memory")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("states", [1, 10, 1_000])
 def test_stops_at_the_first_level_past_the_state_limit(states: int) -> None:
     result = explore(Ladder(climbers=3, top=50), engine="symbolic", states=states)
@@ -192,6 +192,7 @@ class Undivided(Ladder):
         return 1 // (3 - c.height) < 9
 
 
+@pytest.mark.sampled(4)
 @EACH_STRATEGY
 @pytest.mark.parametrize("model", [Raises, Undivided])
 def test_an_exception_makes_the_model_invalid(layers: bool, model: type[Model]) -> None:
@@ -293,8 +294,9 @@ def test_ctrl_c_at_any_time(layers: bool, call: int, monkeypatch: pytest.MonkeyP
     check_partial(search_large_model(layers=layers), "interrupted")
 
 
-@EACH_STRATEGY
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
+@EACH_STRATEGY
 def test_ctrl_c_while_the_engine_computes(layers: bool) -> None:
     with ctrl_c_trigger() as press:
         result = search_large_model(layers=layers, progress=press)

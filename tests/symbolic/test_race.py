@@ -41,7 +41,7 @@ class Counters(Model):
         return any(c.n < 8 for c in self.all(Count))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_symbolic_wins_on_a_deep_violation() -> None:
     result = explore(Counters(), engine="auto", audit="none", memory=None)
     assert result.verdict is Verdict.VIOLATED
@@ -82,6 +82,7 @@ def test_an_error_of_the_model_is_raised() -> None:
         explore(Global(), engine="auto")
 
 
+@pytest.mark.slow
 def test_an_error_of_an_engine_is_raised_where_there_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SymbolicSearch, "run", fail)
     with pytest.raises(RuntimeError, match="out of order"):
@@ -89,6 +90,7 @@ def test_an_error_of_an_engine_is_raised_where_there_is_no_verdict(monkeypatch: 
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("limits", [{"states": 50}, {"time": 0.5}], ids=str)
 def test_a_limit_leaves_both_engines_undecided(limits: dict[str, Any]) -> None:
     result = explore(Raft(nodes=5), engine="auto", audit="none", **limits)
@@ -97,7 +99,7 @@ def test_a_limit_leaves_both_engines_undecided(limits: dict[str, Any]) -> None:
     assert result.exit_code == 3
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_ctrl_c_stops_both_engines() -> None:
     def press(covered: Any) -> None:
         if covered.get("states", 0) > 1 and "nodes" in covered:  # both engines have started
@@ -120,6 +122,7 @@ def test_ctrl_c_before_anything_was_found(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("engine", ["explicit", "auto"])
 def test_a_late_ctrl_c_keeps_the_result(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
     def growing(*_: object) -> Any:
@@ -142,6 +145,7 @@ class Endless(Model):
             pass
 
 
+@pytest.mark.slow
 def test_ctrl_c_between_the_starts_of_the_engines(monkeypatch: pytest.MonkeyPatch) -> None:
     def start(runner):
         if runner.engine == "symbolic":
@@ -170,12 +174,12 @@ def test_ctrl_c_twice_while_the_model_loops(monkeypatch: pytest.MonkeyPatch) -> 
         result = explore(Loops(), engine="auto")
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "interrupted")
     for thread in threading.enumerate():
-        if thread.name.startswith("dscheck "):
+        if isinstance(thread, race._Runner):
             thread.join()  # a thread that was left in the loop would never end
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_the_time_limit_stops_a_model_that_loops(engine: Engine) -> None:
     result = explore(Endless(), engine=engine, time=0.3)
@@ -193,7 +197,7 @@ def test_a_verdict_does_not_wait_for_a_looping_action() -> None:
     assert explore(Hasty(), engine="auto").verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_progress_covers_both_engines() -> None:
     reports: list[dict[str, float]] = []
 

@@ -34,6 +34,7 @@ def check(diagrams: Diagrams, actual: StateSet, expected: set[State]) -> None:
     assert picked is None or tuple(picked) in expected
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books(), st.data())
 def test_set_operations_match_python(book: Book, data: st.DataObject) -> None:
@@ -57,6 +58,7 @@ def test_set_operations_match_python(book: Book, data: st.DataObject) -> None:
     assert not first or diagrams.values(a) == values
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books())
 def test_successors_match_the_interpreter(book: Book) -> None:
@@ -76,6 +78,7 @@ def test_successors_match_the_interpreter(book: Book) -> None:
     assert diagrams.missing() == []
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books())
 def test_sifting_preserves_sets_and_successors(book: Book) -> None:
@@ -92,6 +95,7 @@ def test_sifting_preserves_sets_and_successors(book: Book) -> None:
     check(diagrams, diagrams.union(diagrams.successors(sources), sources), successors | states)
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books(), st.data())
 def test_predecessors_match_the_interpreter(book: Book, data: st.DataObject) -> None:
@@ -115,6 +119,7 @@ def test_predecessors_match_the_interpreter(book: Book, data: st.DataObject) -> 
     check(diagrams, diagrams.states_reaching(within, create_set(diagrams, part)), leading)
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books(), st.booleans())
 def test_saturation_computes_the_reachable_set(book: Book, twice: bool) -> None:
@@ -130,6 +135,7 @@ def test_saturation_computes_the_reachable_set(book: Book, twice: bool) -> None:
         check(diagrams, diagrams.saturate(actual, closed=True)[0], reached)
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books())
 def test_before_finds_exactly_the_steps_of_a_set(book: Book) -> None:
@@ -145,6 +151,7 @@ def test_before_finds_exactly_the_steps_of_a_set(book: Book) -> None:
             assert (tree, tuple(picks), target) in book.steps(tuple(before))
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(books())
 def test_probing_finds_gaps_violations_and_goals(book: Book) -> None:

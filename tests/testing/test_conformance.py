@@ -64,6 +64,7 @@ class Lock:
         return self.holder is None if step == "acquire" else None
 
 
+@pytest.mark.slow
 def test_correct_implementation_conforms() -> None:
     conforms(LockModel, Lock)
 
@@ -121,6 +122,7 @@ def test_mismatch_is_reported_with_the_shortest_run() -> None:
     assert re.fullmatch(r"     holder = '(c[12])' in StickyLock, but None in the model", last)
 
 
+@pytest.mark.slow
 def test_exception_in_the_implementation_is_reported() -> None:
     class RejectingLock(Lock):
         def release(self, client: str) -> None:
@@ -200,7 +202,7 @@ def test_generated_runs_follow_the_model(run: Run) -> None:
         value = step.state["storage1.value"]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_run_shrinks_to_few_steps() -> None:
     shrunk = find(runs(LeaseLock), lambda run: any(step.state["storage1.value"] for step in run.steps))
     assert len(shrunk.steps) <= 8

@@ -181,6 +181,7 @@ class BackgroundTask:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=6)
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize(
     "cls", [Counters, OpaqueResults, LongTimeout, Exits, QueueWithTimeout, BackgroundTask]
@@ -189,7 +190,7 @@ def test_correct_objects_raise_no_false_alarm(cls: type[Any]) -> None:
     linearizable(lambda: cls(), settings=FEW_EXAMPLES, allow_vacuous=cls is Exits)()  # all its calls raise
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_opaque_objects_in_a_set_are_matched_with_later_results() -> None:
     @example([("in_a_set",), ("single",)], [("by_name",)])
     @linearizable(settings=FEW_EXAMPLES)
@@ -209,7 +210,7 @@ class Dispenser:
         return self._items.popleft()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_calls_of_one_client_are_tried_in_any_order() -> None:
     serializable(Dispenser, settings=FEW_EXAMPLES)()
 
@@ -284,7 +285,7 @@ class Unlocked(Counter):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_installed_package_is_tested_like_any_other(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -315,6 +316,7 @@ class Imports:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("cls", [Cache, Interrupted, StartsThread, Imports])
 def test_patches_are_undone(cls: type[Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "loaded_late.py").write_text(

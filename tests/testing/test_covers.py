@@ -67,6 +67,7 @@ def test_runs_take_exactly_the_transitions_of_the_state_graph(name: str) -> None
     assert all(share.covered == share.total and share.is_total_exact for share in shares)
 
 
+@pytest.mark.slow
 def test_two_phase_commit_needs_few_short_runs_and_they_are_repeatable() -> None:
     _, walks, shares = generate(model_class("two_phase_commit")())
     assert [str(share) for share in shares] == ["all 7 actions", "all 17 paths", "all 1,145 transitions"]
@@ -121,6 +122,7 @@ class CounterAdapter:
         return {"count": self.count}
 
 
+@pytest.mark.slow
 def test_action_beyond_the_length_of_runs_is_still_taken() -> None:
     class Broken(CounterAdapter):
         def reset(self) -> None: ...
@@ -156,6 +158,7 @@ def test_default_runs_are_longer_if_the_search_is_cut_early(monkeypatch) -> None
     conforms(Wide, Saturating, budget=1_000, steps=20)
 
 
+@pytest.mark.slow
 def test_unbounded_model_is_never_called_covered() -> None:
     summary = summarise(Counter, CounterAdapter, steps=3)
     assert re.search(r"all 2 actions; \d+ of at least \d+ paths; \d+ of at least \d+ transitions", summary)
@@ -171,6 +174,7 @@ def test_account_names_disabled_actions_and_unchecked_formulas() -> None:
     assert "grows (liveness and temporal formulas are not checked" in summary
 
 
+@pytest.mark.slow
 def test_action_that_the_budget_leaves_out_is_a_doubt() -> None:
     with pytest.raises(
         DscheckError, match=r"hidden in reset \(the model reaches it in 31 steps.*raise budget"

@@ -96,6 +96,7 @@ class TaskStore:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cls", [UnlockedGet, TaskStore])
 def test_race_that_needs_a_stored_key_gets_a_minimal_example(cls):
     program = [("put", 0), ("get", 0)], [("pop", 0)]
@@ -150,6 +151,7 @@ def test_account_states_the_coverage(capsys):
     assert "the budget cut the enumeration" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_account_counts_the_calls_that_also_block_sequentially(capsys):
     make, few = lambda: threading.Semaphore(1), settings(max_examples=1)
     linearizable(make, methods=["acquire"], settings=few, schedules=5)()

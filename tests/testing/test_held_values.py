@@ -22,8 +22,6 @@ import pytest
 
 from testing.checks import assert_passes
 
-pytestmark = pytest.mark.slow
-
 
 class UnboundProxy:
     def __getattribute__(self, name):
@@ -68,6 +66,7 @@ class Holder:
             return self._count
 
 
+@pytest.mark.sampled(17)
 @pytest.mark.parametrize("name", VALUES)
 def test_any_value_may_be_held(name, monkeypatch):
     monkeypatch.setattr(sys.modules[__name__], "shared", VALUES[name])

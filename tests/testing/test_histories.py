@@ -26,14 +26,14 @@ DATATYPES = [*SPECIFICATIONS, "list-append", "rw-register"]
 ANOMALIES = [(datatype, anomaly) for datatype in DATATYPES for anomaly in anomalies(datatype)]
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.slow
 @pytest.mark.parametrize("datatype", DATATYPES)
 @given(st.data())
 def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
     verify(data.draw(histories(datatype, keys=2))).check()
 
 
-@pytest.mark.sampled(39)
+@pytest.mark.sampled(39, ci=2)
 @pytest.mark.parametrize("level", LEVELS)
 @given(st.data())
 def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObject) -> None:
@@ -41,7 +41,7 @@ def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObjec
     verify(data.draw(histories(datatype, consistency=level)), consistency=[level]).check()
 
 
-@pytest.mark.sampled(33)
+@pytest.mark.sampled(33, ci=5)
 @pytest.mark.parametrize("datatype", [name for name in SPECIFICATIONS if name != "bank"])
 @given(st.data())
 def test_sequentially_consistent_histories_hold(datatype: str, data: st.DataObject) -> None:
@@ -57,6 +57,7 @@ def test_examples_violate_no_weaker_level(anomaly: str) -> None:
     assert set(verify(example.build_history("list-append")).weakest_violated) == VIOLATED_LEVELS[anomaly]
 
 
+@pytest.mark.slow
 def test_some_histories_satisfy_only_the_requested_level() -> None:
     for datatype, satisfied, violated in [
         ("register", "sequentially-consistent", "linearizable"),
@@ -69,7 +70,8 @@ def test_some_histories_satisfy_only_the_requested_level() -> None:
         )
 
 
-@pytest.mark.sampled(51)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=17)
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
 @given(st.data())
 def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:
@@ -83,6 +85,7 @@ def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.Dat
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("datatype", "anomaly", "minimum"),
     [("register", "stale-read", 2), ("queue", "duplicate", 3), ("list-append", "write-skew", 3)],

@@ -1,6 +1,6 @@
 """Concurrency bugs that other projects have fixed: the release before the fix fails, the next one passes.
 
-DSCHECK_LIBRARIES has a folder for each line of library_releases.txt. `.ci/run` installs them.
+DSCHECK_LIBRARIES has a folder for each line of library_releases.txt. `.ci/full` installs them.
 """
 
 from __future__ import annotations
@@ -167,6 +167,7 @@ def load(monkeypatch):
             del sys.modules[name]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("bug", BUGS)
 def test_faulty_release_fails(bug, load):
     name, faulty, _, create, options = BUGS[bug]
@@ -174,6 +175,7 @@ def test_faulty_release_fails(bug, load):
     assert f" {name}" in assert_fails(lambda: create(library), **options).partition("Interleaving")[2]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("bug", BUGS)
 def test_fixed_release_passes(bug, load):
     name, _, fixed, create, options = BUGS[bug]

@@ -181,13 +181,15 @@ def disguise(cls, seed):
     return lambda: FACES[seed % len(FACES)](cls())
 
 
-@pytest.mark.sampled(30)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=23)
 @pytest.mark.parametrize("seed", range(27))
 def test_disguised_race_is_found(tally, seed):
     assert "tally.py:" in assert_fails(disguise(tally.Racy, seed))
 
 
-@pytest.mark.sampled(10)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("seed", range(18))
 def test_disguised_correct_object_passes(tally, seed):
     assert_passes(disguise(tally.Locked, seed), 1, schedules=5)
@@ -201,6 +203,7 @@ class Defaults:
         return self._values.setdefault("key", object())
 
 
+@pytest.mark.slow
 def test_standard_class_of_an_attribute_is_traced():
     assert "collections/__init__.py:" in assert_fails(Defaults)
 
@@ -224,7 +227,7 @@ def test_trace_adds_a_module_of_the_standard_library():
     assert "copy.py:" in assert_fails(lambda: Copier(pair), trace=["copy"])
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [TypeError("typo"), pytest.skip.Exception("missing"), SystemExit(2)])
 def test_exception_in_the_test_comes_out_as_itself(error):
     def create():
@@ -235,6 +238,7 @@ def test_exception_in_the_test_comes_out_as_itself(error):
     assert raised.value is error
 
 
+@pytest.mark.slow
 def test_shared_state_is_refused():
     shared = Cache()
     with pytest.raises(DscheckError, match="returned the same Cache twice"):
@@ -243,7 +247,7 @@ def test_shared_state_is_refused():
         assert_passes(lambda: lambda: shared.add("a", 1))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "error", "text"),
     [
@@ -305,7 +309,7 @@ def test_account_names_what_was_left_out(caplog):
     assert not caplog.records
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_budget_ends_the_search():
     account = assert_passes(LockedCache, 10**6, seconds=0.2)
     assert "the search ended at its budget of 0.2 s" in account
@@ -331,11 +335,13 @@ def test_long_calls_get_enough_schedules_for_a_verdict():
     assert "no violation found" in assert_passes(LongCalls, 50, schedules=100, seconds=0.3)
 
 
+@pytest.mark.slow
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
     monkeypatch.setattr(budget, "process_time", count().__next__)
     assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)
 
 
+@pytest.mark.slow
 def test_keywords_in_an_example():
     class Bucket(Cache):
         def take(self, *, key: str):

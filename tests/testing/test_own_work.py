@@ -29,7 +29,7 @@ class Pooled:
         return self._executor.submit(self._increment).result()
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_race_between_workers_is_found():
     assert "thread 2" in assert_fails(
         lambda: Pooled(ThreadPoolExecutor(2)), clients=2, calls=1, schedules=1000
@@ -135,7 +135,8 @@ CORRECT = {
 }
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", CORRECT)
 def test_own_work_raises_no_false_alarm(name):
     assert_passes(CORRECT[name], 6, clients=2, calls=2)
@@ -165,6 +166,7 @@ def test_race_between_a_thread_and_the_event_loop_is_found():
     assert "next_async() returned" in assert_fails(Mixed, clients=2, calls=1)
 
 
+@pytest.mark.slow
 def test_error_in_an_own_thread_is_in_the_account():
     def create():
         threading.Thread(target=lambda: time.sleep(1 / 0)).start()

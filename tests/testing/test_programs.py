@@ -83,7 +83,8 @@ def test_calls_fit_the_methods(program: Any) -> None:
         assert all(SHAPES[name](*arguments) for name, *arguments in client)
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", SHAPES)
 def test_every_method_is_called(name: str) -> None:
     find(

@@ -42,6 +42,7 @@ def get_failure_report(make: Callable[[], Any], **options: Any) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("cls", [broken for broken, _ in BUGGY_AND_FIXED])
 def test_bug_is_found(cls: type[Any]) -> None:
     report = get_failure_report(lambda: cls(), cancel=cls is Desk)
@@ -49,12 +50,14 @@ def test_bug_is_found(cls: type[Any]) -> None:
     assert "shared_objects.py:" in report  # the interleaving names the source lines
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("cls", [fixed for _, fixed in BUGGY_AND_FIXED])
 def test_fixed_objects_raise_no_false_alarm(cls: type[Any]) -> None:
     linearizable(lambda: cls(), settings=SOME_EXAMPLES, cancel=issubclass(cls, Desk))()
 
 
+@pytest.mark.slow
 def test_report_shows_the_interleaving() -> None:
     report = get_failure_report(Cache, methods=["add"], arguments={"key": st.just("a"), "value": st.just(1)})
     assert [re.sub(r"^ *(client \d)? *(\S+\.py:\d+)? *", "", line) for line in report.splitlines()] == [
@@ -83,6 +86,7 @@ def test_report_shows_the_interleaving() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_an_example_is_tried_first() -> None:
     @example([("add", "a", 7)], [("add", "a", 8)])
     @linearizable(settings=SOME_EXAMPLES)
@@ -93,6 +97,7 @@ def test_an_example_is_tried_first() -> None:
         test()
 
 
+@pytest.mark.slow
 def test_outdated_example_is_rejected() -> None:
     test = example([("put", "a", 7)], [("add", "a", 8)])(linearizable(Cache, settings=SOME_EXAMPLES))
     with pytest.raises(DscheckError, match="Cache has no put: the @example is out of date"):
@@ -133,6 +138,7 @@ class Bank:
         return True
 
 
+@pytest.mark.slow
 def test_write_skew_is_not_serializable() -> None:
     with pytest.raises(CheckFailed, match="Bank is not serializable"):
         serializable(Bank, settings=MANY_EXAMPLES)()
@@ -155,7 +161,7 @@ class Replica:
         self._seen.value = self._value
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_specification_finds_a_bug_in_sequential_behaviour() -> None:
     methods = ["write", "read"]
     linearizable(Replica, methods=methods, settings=SOME_EXAMPLES)()
@@ -243,7 +249,7 @@ class Limiter:
         time.sleep(0.6)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("cls", [LongLockTimeout, LongTaskTimeout, Limiter])
 def test_virtual_time_causes_no_false_alarm(cls: type[Any]) -> None:
     """No timeout expires while other clients can run, and clients can sleep concurrently."""
@@ -308,7 +314,7 @@ class NeedsSequence:
         return len(items)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("make", "options", "text"),
     [
@@ -351,7 +357,7 @@ def test_event(): return threading.Event()
 """
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_fixtures_reach_the_test_and_pages_are_written(tmp_path: Path) -> None:
     """This must also work under pytest-xdist."""
     (tmp_path / "test_counter.py").write_text(TEST, "utf-8")

@@ -64,7 +64,7 @@ class Silent:
         self._n += 1
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("check", [linearizable, sequentially_consistent, serializable])
 @pytest.mark.parametrize(
     ("make", "reason"),

@@ -43,6 +43,7 @@ class TaskClocks(Clocks):
         return self._note() and date.today() > self._day
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("cls", [ThreadClocks, TaskClocks])
 def test_all_clocks_agree(cls):
     seen, results = set(), set()
@@ -73,6 +74,7 @@ class Bucket:
         return True
 
 
+@pytest.mark.slow
 def test_racy_token_bucket_fails():
     assert "allow() returned False" in assert_fails(Bucket)
 
@@ -125,7 +127,7 @@ def test_polling_ends_without_a_false_alarm(cls):
     assert_passes(cls, 2, schedules=3, clients=2, calls=1)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_race_after_many_sleeps_is_found():
     class Late(Bucket):
         def allow(self) -> bool:
@@ -169,7 +171,7 @@ class Rewrapper:
             raise asyncio.CancelledError("another message") from None
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("cls", "cancel"), [(Journal, False), (Poller, True), (Rewrapper, True)])
 def test_guarantees_of_asyncio_are_kept(cls, cancel):
     assert_passes(cls, cancel=cancel)
@@ -186,5 +188,6 @@ class SingleFlight:
         return await self._task
 
 
+@pytest.mark.exhaustive
 def test_cancellation_of_another_client_is_a_violation():
     assert "get() raised CancelledError" in assert_fails(SingleFlight, cancel=True)

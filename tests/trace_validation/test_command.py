@@ -30,6 +30,7 @@ def save(content, name="run.log"):
     return name
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("content", "line"),
     [

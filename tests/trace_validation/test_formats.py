@@ -175,7 +175,7 @@ def test_a_damaged_shiviz_log_is_an_error(run, lines, message):
         run(lines, format="shiviz")
 
 
-@pytest.mark.slow
-def test_the_time_limit_stops_the_expression_of_a_shiviz_log(run):
+def test_the_time_limit_stops_the_expression_of_a_shiviz_log(run, monkeypatch):
+    monkeypatch.setattr("dscheck.common.limits._GRACE_SECONDS", 0.05)
     result = run([HEADER.replace(r"\S*", "(a*)*b"), "", "a" * 100], time=0.01)
     assert (result.verdict, result.reasons) == (Verdict.UNDECIDED, ("the time limit was reached",))

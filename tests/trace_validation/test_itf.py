@@ -167,12 +167,14 @@ def test_its_own_trace_fits_whatever_the_mapping(tmp_path):
     assert follow(Lock, path).line == 1
 
 
+@pytest.mark.slow
 def test_its_own_trace_gives_the_parameters(tmp_path):
     (tmp_path / "own.itf").write_text(follow(load("raft")(nodes=5), story="timeout(s5)").to_itf())
     assert follow("raft", tmp_path / "own.itf").params["nodes"] == 5
 
 
-@pytest.mark.sampled(16)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", models.names())
 def test_its_own_traces_of_the_catalogue_fit(name, tmp_path):
     model, random = load(name)(), Random(name)

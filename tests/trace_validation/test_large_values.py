@@ -38,6 +38,7 @@ def draw_call(random, builtin_class, length):
     return call
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("builtin_class", [list, deque])
 def test_a_long_list_behaves_like_a_short_one(builtin_class, monkeypatch):
     monkeypatch.setattr(large_values, "CHUNK_SIZE", 4)
@@ -102,6 +103,7 @@ def test_variables_grow_and_shrink():
     assert follow(Journal, [*log[:count], {"action": "add", "number": 3}]).finding.name == "agrees"
 
 
+@pytest.mark.slow
 def test_a_step_does_not_read_a_whole_long_list(monkeypatch):
     passes = []
     iterate = LongItems.__iter__

@@ -253,6 +253,7 @@ def test_messages_in_flight_are_tried_before_duplicates():
 # -- limits
 
 
+@pytest.mark.slow
 def test_the_limit_on_hidden_steps_refutes_only_if_it_was_not_reached():
     log = [*map(push, range(4)), {"action": "is_idle"}]
     assert follow(Channel, log, hidden=["receive"], max_hidden=0).verdict is UNDECIDED

@@ -102,6 +102,7 @@ def list_records(text):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", [LONG, WORDS], ids=["name", "words"])
 def test_long_parts_of_records_are_shortened(text):
     lengths = [len(describe_outcome([record])) for record in list_records(text)]
@@ -158,7 +159,7 @@ def nest(depth, wrap):
     return value
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("depth", [400, 3_000])
 @pytest.mark.parametrize("key", [None, "c1", "type"])
 def test_deep_nesting_is_a_mismatch_or_an_error_with_its_place(key, depth):

@@ -63,6 +63,7 @@ def explore_histories(kind, fault):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize(
     ("kind", "fault"),
     [

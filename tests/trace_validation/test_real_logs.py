@@ -28,6 +28,7 @@ def test_log_with_all_features_fits():
     assert "never taken" not in str(result)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("name", "part", "field", "reason"),
     [
@@ -70,7 +71,7 @@ def test_log_without_receipts_is_undecided():
     assert guessed.verdict is not Verdict.VIOLATED
 
 
-@pytest.mark.slow
+@pytest.mark.sampled(8, ci=5)
 @pytest.mark.parametrize(
     ("name", "line"),
     [

@@ -33,6 +33,7 @@ def test_bounds_are_off_and_the_account_lists_what_was_not_compared():
     assert "step on_release (never taken)" in str(follow(Lock, cycle("c1", 1)[:4]))
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [
@@ -210,6 +211,7 @@ def test_mapping_gives_alternatives_sequences_and_the_start():
     assert "values taken from the log: total (until line 1)" in str(result)
 
 
+@pytest.mark.slow
 def test_log_sets_the_parameters():
     assert follow(Lock, [{"params": {"clients": 3}}, *cycle("c3", 1)]).params["clients"] == 3
     with pytest.raises(DscheckError, match=r"line \d: the log asks for"):

@@ -65,6 +65,7 @@ STAMPS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Mutex, Unguarded])
 @pytest.mark.parametrize("field", STAMPS)
 def test_logs_that_fit_only_against_their_time_stamps_are_undecided(model, field):

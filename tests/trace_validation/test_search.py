@@ -91,6 +91,7 @@ def test_a_missing_log_of_a_node_is_suggested():
     assert "one missing" not in str(follow(Lock, server, first, second[:2]))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("hidden", [None, ["crash"]])
 def test_a_saved_counterexample_shows_all_sends(tmp_path, hidden):
     class AsksAtOnce(Lock):

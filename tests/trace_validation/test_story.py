@@ -38,6 +38,7 @@ def test_choices_can_be_given():
     assert follow(Dice, story="roll chose 7, 3").verdict is Verdict.VIOLATED
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("story", "step", "reason"),
     [

@@ -115,6 +115,7 @@ def test_python_properties_in_a_state_are_compared(value):
     assert follow(Pool, [work(is_odd=value, after={"name": "pool"})])
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize(
     ("early", "late"),
     [

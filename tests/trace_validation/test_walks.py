@@ -98,7 +98,8 @@ def normalise(text):
     return "".join(sorted(text)) if text.startswith("{") else text
 
 
-@pytest.mark.sampled(16)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize("name", models.names())
 def test_walks_of_the_catalogue_fit_until_a_value_is_wrong(name):
     model, random = load(name)(), Random(name)

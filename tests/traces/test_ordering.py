@@ -93,7 +93,7 @@ def test_a_reordered_trace_stays_within_the_bound() -> None:
     assert steps.index("sit(g1)") < steps.index("enter(g2)")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_sorts_a_long_trace_quickly() -> None:
     """Comparing all pairs of steps would take an hour."""
     assert len(list(sort_moves(generate_moves(Random(0), 50_000, 9), ACTORS))) == 50_000

@@ -221,6 +221,7 @@ def test_a_notebook_shows_the_same_page_in_a_frame() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @needs_browser
 @pytest.mark.parametrize(
     ("dark", "paper", "blue", "red"),
@@ -249,6 +250,7 @@ def test_the_page_fits_a_phone_screen(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @needs_browser
 @pytest.mark.parametrize(("width", "layout"), [(1500, "story"), (700, "story broad")])
 def test_the_state_panel_moves_below_a_wide_diagram(tmp_path: Path, width: int, layout: str) -> None:

@@ -30,7 +30,7 @@ WALKS: list[tuple[Model, dict[str, Any]]] = [
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("model", "request_"),
     [*subsample(WALKS)],

@@ -26,7 +26,7 @@ def find_verdict(example: Example, path: Path) -> str:
     return verify(path, initial=initial, allow_vacuous=True).verdict.value
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(108, ci=11)
 @pytest.mark.parametrize("initial", ["empty", "unknown"])
 @pytest.mark.parametrize(("part", "versions"), VARIANTS)
 def test_verdicts_agree(part: str, versions: str, initial: str, tmp_path: Path) -> None:

@@ -137,6 +137,7 @@ def test_expiry_is_checked_if_the_times_are_slightly_out_of_order(check_lines, f
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("buggy", [False, True])
 @pytest.mark.parametrize(
     "settings",

@@ -95,12 +95,15 @@ class StaleListing(Store):
         return self.log[:1]
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("versions", VERSIONS)
 def test_a_correct_store_holds(versions: str) -> None:
     assert explore(Store(versions=versions)).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("mutant", [CheckThenWrite, StaleListing])
 @pytest.mark.parametrize("versions", ["tags", "revisions"])
 def test_a_buggy_store_is_not_linearizable(mutant: type[Store], versions: str) -> None:
@@ -133,6 +136,7 @@ PUT, KEY = fields(key="a", value=1), fields(key="a")
 PUT_WITH_TTL = fields(key="a", value=1, ttl=5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("versions", VERSIONS)
 def test_endless_writes_have_finitely_many_states(versions: str) -> None:
     txn = fields(if_=(fields(key="a", value=1, is_="!="),), else_=(fields(f="put", key="a", value=2),))

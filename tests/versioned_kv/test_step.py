@@ -32,7 +32,7 @@ def write_calls(folder: Path, *calls: tuple[str, Any, Any, Any], processes: int 
     return path
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(23, ci=3)
 @pytest.mark.parametrize(
     ("part", "versions"), [one for one in VARIANTS if one[0] not in ("watches", "listings")]
 )

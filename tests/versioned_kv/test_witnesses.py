@@ -49,6 +49,7 @@ MUCH_LATER = {"call": 10**10, "return": 10**10 + 1}
 TWO = [_put(1, 1), _put(2, 2)]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("calls", "lines", "wording"),
     [

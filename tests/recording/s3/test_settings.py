@@ -69,7 +69,6 @@ def test_the_environment_overrides_the_profile(store: Store, monkeypatch) -> Non
     assert read_settings("s3://bucket?region=three").region == "three"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("header", ["Host", "If-Match"], ids=["at the start", "during the run"])
 def test_credentials_in_a_reply_are_masked(store: Store, header: str) -> None:
     def echo(request):

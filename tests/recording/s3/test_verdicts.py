@@ -28,6 +28,7 @@ def session(store: Store) -> Iterator[S3Session]:
         store.intercept = lambda _: None
 
 
+@pytest.mark.slow
 def test_refusals_are_results(session: S3Session) -> None:
     assert session.put("a", "1", if_version="x") == {"succeeded": False, "previous": None}
     assert (session.get("a"), session.head("a")) == ({"value": None}, {"exists": False})
@@ -38,7 +39,7 @@ def test_refusals_are_results(session: S3Session) -> None:
     assert session.list_objects("", 1) == {"entries": [{"key": "a", "version": version}], "more": False}
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reply", "outcome"),
     [
@@ -71,6 +72,7 @@ def test_a_truncated_body_is_not_a_value(store: Store, session: S3Session) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @each_condition
 @pytest.mark.parametrize("is_atomic", [True, False])
 def test_a_conditional_write_must_be_atomic(header: str, is_atomic: bool, monkeypatch) -> None:
@@ -115,6 +117,7 @@ def test_an_ignored_condition_is_a_violation(store: Store, header: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("header", "other"), [("If-None-Match", "if-match"), ("If-Match", "if-none-match")])
 def test_an_unimplemented_condition_ends_the_run(store: Store, header: str, other: str) -> None:
     store.intercept = lambda request: error(501, "NotImplemented") if header in request.headers else None

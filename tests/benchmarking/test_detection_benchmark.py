@@ -47,7 +47,8 @@ def generate(workload: str, bug: str, size: int) -> Twins:
     return generate_twins(WORKLOADS[workload], bug, size, Random(f"{workload} {bug} {size}"))
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(("workload", "bug"), BUGS)
 def test_twins_have_their_verdicts_in_the_own_format(workload: str, bug: str, tmp_path: Path) -> None:
     for size in section.SIZES:
@@ -83,6 +84,7 @@ def test_each_shape_has_a_mapping_of_at_most_15_lines() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=5)
 @pytest.mark.parametrize("name", SHAPES)
 def test_an_export_is_repeatable_and_shows_the_bug(name: str, tmp_path: Path) -> None:
     def export() -> list[bytes]:
@@ -125,6 +127,7 @@ def command_line() -> Iterator[CommandLine]:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=23)
 @pytest.mark.parametrize("name", SHAPES)
 def test_no_verdict_is_wrong_and_the_mapping_is_right(
     name: str, command_line: CommandLine, tmp_path: Path

@@ -15,7 +15,7 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.outcomes import Outcome
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["queue_threads", "lease_tasks"])
 def test_only_the_racy_twin_fails_and_in_the_same_way_each_time(name: str, tmp_path: Path) -> None:
     correct, racy = section.write_cases(name, tmp_path, 0, quick=True)

@@ -48,7 +48,7 @@ def test_promela_has_every_step_of_every_process() -> None:
     assert text.count("{") == text.count("}")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("protocol", "sizes", "states", "transitions"),
     [
@@ -174,7 +174,7 @@ def write_fake_tool(folder: Path, name: str, script: str) -> None:
     (folder / name).chmod(0o755)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_tlc_is_invoked_and_its_output_parsed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.explore import spaces, suite
     from benchmarks.explore.comparison import run_comparison
@@ -208,7 +208,7 @@ print("1146 states generated, 288 distinct states found, 0 states left on queue.
         run_comparison(suite.compare_on(spaces.philosophers(4), [tlc]), 1, ignore_progress)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_stateright_is_built_and_its_output_parsed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.explore import spaces, suite
     from benchmarks.explore.comparison import run_comparison
@@ -271,7 +271,7 @@ def test_different_work_is_not_compared() -> None:
         run_comparison(Comparison("race", "", [fake_checker("us", 287)], states=288), 1, ignore_progress)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_only_the_symmetry_row_visits_fewer_states() -> None:
     """Seven resource managers have more states than dscheck's default visits before it turns symmetry on."""
     from benchmarks.explore import report, spaces, suite
@@ -297,7 +297,7 @@ def test_only_the_symmetry_row_visits_fewer_states() -> None:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_an_undeclared_reduction_fails_the_run() -> None:
     from benchmarks.explore import spaces, suite
     from benchmarks.explore.comparison import run_comparison
@@ -350,7 +350,7 @@ def test_targets_refer_to_benchmarks_of_the_suite() -> None:
     assert not TARGETS[0].is_met(0.41)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_operations_are_measured() -> None:
     """With the history in the state, there is one more state than Stateright finds: the initial one."""
     command = [sys.executable, "-m", "benchmarks.explore.operations", "--quick"]
@@ -395,7 +395,7 @@ def test_missed_target_is_reported() -> None:
     assert "MISSED" in printed
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_symbolic_benchmarks_agree_on_state_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     from benchmarks.symbolic import jobs, report
 
@@ -411,7 +411,7 @@ def test_symbolic_benchmarks_agree_on_state_counts(monkeypatch: pytest.MonkeyPat
     assert without.absent == ("oxidd skipped: it is not installed (pip install oxidd)",)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_history_from_a_pipe_is_checked_out_of_core() -> None:
     from benchmarks.process import call
 
@@ -419,7 +419,7 @@ def test_history_from_a_pipe_is_checked_out_of_core() -> None:
     assert "holds  10,000 keys, 200,000 operations" in printed
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_different_sets_are_not_compared() -> None:
     from benchmarks.process import BenchmarkError
     from benchmarks.symbolic.jobs import Comparison, run_comparison
@@ -440,7 +440,7 @@ def test_force_places_related_slots_close_together() -> None:
     assert sum(spans) < 3 * len(edges)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_traffic_of_a_cluster_is_counted() -> None:
     from benchmarks.cluster import measure_traffic
 

@@ -30,7 +30,7 @@ def test_brute_force_rejects_exactly_the_buggy_script(name: str) -> None:
         assert not is_linearizable(list(Simulation(settings, bug.script, buggy=True).run()), options)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_only_a_table_without_a_mapping_may_lack_the_right_verdict(tmp_path: Path) -> None:
     with CommandLine() as dscheck:
         request = Request(section.NAMES, tmp_path, dscheck, None, seed=0, quick=True, on_trial=id)

@@ -12,7 +12,7 @@ from source_tree import ROOT
 MODULES = sorted(file.stem for file in (ROOT / "benchmarks" / "naive" / "models").glob("[a-z]*.py"))
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MODULES)
 def test_search_by_hand_has_the_same_states(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT)
@@ -24,7 +24,7 @@ def test_search_by_hand_has_the_same_states(name: str, monkeypatch: pytest.Monke
     assert explored["states"] == time_search(name, CASES[name].small, None)["states"] > 10
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_command_prints_a_row_for_the_selected_model() -> None:
     command = [sys.executable, "-m", "benchmarks.naive", "--only", "commit", "--param", "n=2", "--runs", "1"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)

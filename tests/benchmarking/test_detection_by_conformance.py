@@ -15,7 +15,7 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.outcomes import Outcome
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_mutants_are_found_and_their_model_passes() -> None:
     cases = list(section.list_cases("hanging_transaction", quick=False))
     # This mutant changes only the fairness.

@@ -1,0 +1,92 @@
+# The steps of .ci/run and .ci/full. They need Python >= 3.11, Rust, and root on Debian to install missing packages.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+scratch=$(mktemp -d)
+chmod 755 "$scratch" # MySQL is installed here, and runs as its own user
+checkout=$scratch/checkout
+trap 'wait; rm -rf "$scratch"' EXIT
+
+unset PYTHONPATH
+export PIP_QUIET=1
+export DSCHECK_BROWSER=1 DSCHECK_REQUIRE_SYSTEMS=1 # fail instead of skipping if the browser, a server or a compiler is missing
+export DSCHECK_CORPUS=${DSCHECK_CORPUS:-$PWD/../shared/corpus}
+python3() { command "${PYTHON:-python3}" "$@"; }
+
+# `step NAME [ARGUMENT...]` calls a function in a subshell, and prints how long it took.
+step() (
+    printf '\n== %s\n' "$*"
+    TIMEFORMAT="== $1 took %0R s, with %0U s of user and %0S s of system CPU time"
+    time "$@"
+)
+
+# `begin NAME [ARGUMENT...]` runs a step in the background. `finish NAME` waits for it, and prints its output.
+declare -A pids
+begin() {
+    step "$@" >"$scratch/$1.log" 2>&1 &
+    pids[$1]=$!
+}
+finish() {
+    local status=0
+    wait "${pids[$1]}" || status=$?
+    cat "$scratch/$1.log"
+    return "$status"
+}
+
+# -- installation
+
+# The README's command makes .venv, so it runs in a copy, which leaves a developer's own .venv alone.
+copy_checkout() {
+    mkdir "$checkout"
+    tar --create --exclude={./.git,./.venv,./engine/target,__pycache__,'*.so'} . | tar --extract --directory "$checkout"
+}
+
+use_installation() {
+    export PATH="$checkout/.venv/bin:$PATH"
+    local installed
+    installed=$(python -c 'import dscheck; print(dscheck.__file__)')
+    [[ "$installed" == "$checkout"/.venv/* ]] || { echo "not the wheel under test: $installed" >&2; exit 1; }
+}
+
+# pip takes the extras from the installed dscheck, so it builds nothing.
+extras() { pip install "dscheck[$1]"; }
+
+# Each argument is a Debian package, or PROGRAM=PACKAGE if the program may come from elsewhere.
+packages() {
+    local wanted missing=()
+    for wanted; do
+        if [[ $wanted == *=* ]]; then
+            command -v "${wanted%=*}" >/dev/null || missing+=("${wanted#*=}")
+        else
+            [[ $(dpkg-query --show --showformat='${db:Status-Status}' "$wanted" 2>/dev/null) == installed ]] || missing+=("$wanted")
+        fi
+    done
+    ((${#missing[@]})) || return 0
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# For the tests of `pytest --ci`: a browser, two databases, network namespaces, and the language of the docs' adapters.
+CI_PACKAGES=(chromium=chromium postgresql redis-server iproute2 go=golang-go)
+
+# -- checks
+
+style() {
+    ruff check src tests benchmarks engine docs/generator
+    ruff format --check src tests benchmarks engine docs/generator
+}
+
+types() {
+    mypy
+    stubtest --allowlist <(echo 'dscheck\._engine\.(Path|Step|Buffer|DirectCall|DirectQuery|DirectReply|__all__)') dscheck._engine
+}
+
+engine() {
+    cd engine
+    PYO3_PYTHON=$(python3 -c 'import sys; print(sys.executable)')
+    LD_LIBRARY_PATH=$(python3 -c 'import sysconfig; print(sysconfig.get_config_var("LIBDIR"))')
+    export PYO3_PYTHON LD_LIBRARY_PATH CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0
+    cargo fmt --check
+    cargo clippy --locked --quiet --all-targets -- -D warnings
+    cargo test --locked --quiet
+}

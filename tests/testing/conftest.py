@@ -1,0 +1,17 @@
+"""Fixtures for the tests of `dscheck.testing`."""
+
+from pathlib import Path
+
+import pytest
+
+from dscheck.testing.concurrency.scheduling import scheduling_points
+
+HERE = Path(__file__).parent
+OTHER_AREAS = tuple(f"{file.parent}/" for file in HERE.parent.glob("*/__init__.py") if file.parent != HERE)
+
+
+@pytest.fixture(autouse=True)
+def other_areas_are_libraries(monkeypatch):
+    """A concurrency test searches all the user's modules for locks. Leave out those of the other areas."""
+    prefixes = (*scheduling_points._LIBRARY_PREFIXES, *OTHER_AREAS)
+    monkeypatch.setattr(scheduling_points, "_LIBRARY_PREFIXES", prefixes)
