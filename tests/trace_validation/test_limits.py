@@ -182,7 +182,7 @@ def test_deep_nesting_is_a_mismatch_or_an_error_with_its_place(key, depth):
 
 
 def test_facts_that_are_too_deep_to_be_read():
-    facts = nest(450, lambda inner: {"c1": inner})
+    facts = nest(700, lambda inner: {"c1": inner})
     Path("deep.jsonl").write_text(f"{TEXT}{json.dumps({'action': 'ask', 'state': facts})}\n")
     result = dscheck("follow", MODEL, "deep.jsonl")
     assert result.exit_code == 4

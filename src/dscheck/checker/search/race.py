@@ -42,13 +42,14 @@ class _Runner(Thread):
         self.counters: Mapping[str, float] = {}
         self.result: Result | None = None
         self.error: BaseException | None = None
-        self._run, self._done, self._context = run, done, copy_context()
+        self._run, self._done = run, done
+        self._caller_context = copy_context()  # Thread has its own `_context` since Python 3.14
         self._stop_requested, self._finished = Event(), Event()
 
     def run(self) -> None:
         """Run the search, then put this runner in the `done` queue."""
         try:
-            self.result = self._context.run(self._run, self._on_progress)
+            self.result = self._caller_context.run(self._run, self._on_progress)
         except BaseException as error:
             self.error = error
         finally:
