@@ -5,7 +5,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 scratch=$(mktemp -d)
 chmod 755 "$scratch" # MySQL is installed here, and runs as its own user
 checkout=$scratch/checkout
-trap 'wait; rm -rf "$scratch"' EXIT
+trap clean_up EXIT
 
 unset PYTHONPATH
 export PIP_QUIET=1
@@ -16,21 +16,35 @@ python3() { command "${PYTHON:-python3}" "$@"; }
 # `step NAME [ARGUMENT...]` calls a function in a subshell, and prints how long it took.
 step() (
     printf '\n== %s\n' "$*"
-    TIMEFORMAT="== $1 took %0R s, with %0U s of user and %0S s of system CPU time"
+    name=$1
+    trap '(($? == 0)) || echo "== $name FAILED"' EXIT
+    TIMEFORMAT="== $name took %0R s, with %0U s of user and %0S s of system CPU time"
     time "$@"
 )
 
 # `begin NAME [ARGUMENT...]` runs a step in the background. `finish NAME` waits for it, and prints its output.
-declare -A pids
 begin() {
     step "$@" >"$scratch/$1.log" 2>&1 &
-    pids[$1]=$!
+    echo $! >"$scratch/$1.pid"
 }
 finish() {
     local status=0
-    wait "${pids[$1]}" || status=$?
+    wait "$(<"$scratch/$1.pid")" || status=$?
     cat "$scratch/$1.log"
+    rm "$scratch/$1.pid"
     return "$status"
+}
+
+# After a failure, the steps in the background still report theirs.
+clean_up() {
+    local file name
+    for file in "$scratch"/*.pid; do
+        [[ -e $file ]] || continue
+        name=$(basename "$file" .pid)
+        echo "waiting for the step $name"
+        finish "$name" || true
+    done
+    rm -rf "$scratch"
 }
 
 # -- installation
@@ -52,15 +66,28 @@ use_installation() {
 extras() { pip install "dscheck[$1]"; }
 
 # Each argument is a Debian package, or PROGRAM=PACKAGE if the program may come from elsewhere.
-packages() {
-    local wanted missing=()
+list_missing() {
+    local wanted
     for wanted; do
         if [[ $wanted == *=* ]]; then
-            command -v "${wanted%=*}" >/dev/null || missing+=("${wanted#*=}")
+            command -v "${wanted%=*}" >/dev/null || echo "${wanted#*=}"
         else
-            [[ $(dpkg-query --show --showformat='${db:Status-Status}' "$wanted" 2>/dev/null) == installed ]] || missing+=("$wanted")
+            [[ $(dpkg-query --show --showformat='${db:Status-Status}' "$wanted" 2>/dev/null) == installed ]] || echo "$wanted"
         fi
     done
+}
+
+require_installable() {
+    local missing=($(list_missing "$@"))
+    if ((${#missing[@]})) && ! { ((EUID == 0)) && command -v apt-get >/dev/null; }; then
+        echo "these Debian packages are missing: ${missing[*]}. Install them, or run this script as root on Debian." >&2
+        exit 2
+    fi
+}
+
+packages() {
+    require_installable "$@"
+    local missing=($(list_missing "$@"))
     ((${#missing[@]})) || return 0
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null

@@ -42,6 +42,17 @@ CI = "slow server[1] many[2] many[4] both[0]"
 FULL = "long server[0] many[1] many[5] both[1]"
 
 
+def run_pytest(project: Path, tests: str, arguments: str, exit_code: int) -> str:
+    (project / "tests").mkdir(exist_ok=True)
+    (project / "tests/test_some.py").write_text(tests)
+    for name in ("pyproject.toml", "tests/conftest.py", "tests/tiers.py"):
+        shutil.copy(ROOT / name, project / name)
+    command = [sys.executable, "-m", "pytest", "-rp", *arguments.split()]
+    done = subprocess.run(command, cwd=project, capture_output=True, text=True, check=False)
+    assert done.returncode == exit_code, done.stdout
+    return done.stdout
+
+
 @pytest.mark.slow
 @pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
@@ -60,14 +71,24 @@ FULL = "long server[0] many[1] many[5] both[1]"
 def test_each_case_runs_in_its_tier_and_later_ones_are_counted(
     tmp_path: Path, arguments: str, passed: str, ending: str | None
 ) -> None:
-    (tmp_path / "tests").mkdir()
-    (tmp_path / "tests/test_some.py").write_text(TESTS)
-    for name in ("pyproject.toml", "tests/conftest.py", "tests/tiers.py"):
-        shutil.copy(ROOT / name, tmp_path / name)
-    command = [sys.executable, "-m", "pytest", "-rp", *arguments.split()]
-    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stdout
+    output = run_pytest(tmp_path, TESTS, arguments, exit_code=0)
     assert sorted(re.findall(r"^PASSED \S+::test_(\S+)", output, re.MULTILINE)) == sorted(passed.split())
     if ending is None:
         assert "selection" not in output
     else:
         assert output.splitlines()[-1] == f"This was the {ending}"
+
+
+@pytest.mark.slow
+def test_a_sampled_case_that_failed_is_run_again(tmp_path: Path) -> None:
+    failing = TESTS.replace("case < 6", "case not in (0, 3)")
+    assert "2 failed" in run_pytest(tmp_path, failing, "-n0", exit_code=1)
+    assert "2 failed" in run_pytest(tmp_path, failing, "-n0 --lf", exit_code=1)
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=4)
+@pytest.mark.parametrize("arguments", ["0", "", "n=2", "2, 3"])
+def test_a_wrong_sample_names_its_test(tmp_path: Path, arguments: str) -> None:
+    output = run_pytest(tmp_path, TESTS.replace("3, ci=2", arguments), "-n0", exit_code=2)
+    assert "test_some.py::test_many[0]: write sampled(N)" in output

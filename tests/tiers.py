@@ -11,7 +11,6 @@ CONTRIBUTING.md lists the markers.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator
 from enum import IntEnum
 from typing import Any
@@ -28,6 +27,8 @@ class Tier(IntEnum):
 MARKER_TIERS = {"slow": Tier.CI, "exhaustive": Tier.FULL, "server": Tier.FULL, "cluster": Tier.FULL}
 """For each marker, the first tier that may run a test that has it."""
 
+TIER = pytest.StashKey[Tier]()
+"""The first tier that runs a test case."""
 LEFT_OUT = pytest.StashKey[int]()
 """The number of tests that were deselected because they belong to a later tier."""
 
@@ -37,41 +38,53 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--thorough", action="store_true", help="run every test, with all its examples")
 
 
-def iter_tiers(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, Tier]]:
-    """Yield each test case with the first tier that runs it."""
-    cases: Counter[str] = Counter()
-    for item in items:
-        markers = {marker.name: marker for marker in item.iter_markers()}
-        tier = max((MARKER_TIERS[name] for name in markers if name in MARKER_TIERS), default=Tier.QUICK)
-        if "smoke" in markers:
-            tier = Tier.CI
-        elif "sampled" in markers and tier is not Tier.FULL:
-            test = item.nodeid.partition("[")[0]
-            sampled = markers["sampled"]
-            tier = find_tier_of_case(tier, cases[test], *sampled.args, **sampled.kwargs)
-            cases[test] += 1
-        yield item, tier
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem() -> Iterator[Any]:
+    """Give each case of a test its tier, before `-k` or `--lf` can remove the others."""
+    cases = yield
+    if isinstance(cases, list):
+        tiers = {case: find_first_tier(case) for case in cases}
+        sampled = [case for case in cases if tiers[case] < Tier.FULL and not case.get_closest_marker("smoke")]
+        for position, case in enumerate(sampled):
+            quick, ci = read_sampling(case)
+            if tiers[case] is not Tier.QUICK or position % quick:
+                tiers[case] = Tier.FULL if position % ci else Tier.CI
+        for case, tier in tiers.items():
+            case.stash[TIER] = tier
+    return cases
 
 
-def find_tier_of_case(first: Tier, position: int, quick: int = 1, *, ci: int = 1) -> Tier:
-    """Return the tier of a case of a test that is marked `sampled(quick, ci=ci)`."""
-    if first is Tier.QUICK and position % quick == 0:
-        return Tier.QUICK
-    return Tier.CI if position % ci == 0 else Tier.FULL
+def find_first_tier(case: pytest.Item) -> Tier:
+    """Return the first tier that the markers allow, apart from sampling."""
+    names = {marker.name for marker in case.iter_markers()}
+    if "smoke" in names:
+        return Tier.CI
+    return max((MARKER_TIERS[name] for name in names if name in MARKER_TIERS), default=Tier.QUICK)
+
+
+def read_sampling(case: pytest.Item) -> tuple[int, int]:
+    """Return the numbers of the marker `sampled(N, ci=M)`. One that is left out is 1."""
+    marker = case.get_closest_marker("sampled")
+    if marker is None:
+        return 1, 1
+    numbers = [*marker.args, *marker.kwargs.values()]
+    is_well_formed = numbers and len(marker.args) <= 1 and marker.kwargs.keys() <= {"ci"}
+    if not is_well_formed or not all(isinstance(number, int) and number > 0 for number in numbers):
+        advice = "write sampled(N), sampled(ci=M) or sampled(N, ci=M), with positive integers"
+        pytest.fail(f"{case.nodeid}: {advice}", pytrace=False)
+    return marker.args[0] if marker.args else 1, marker.kwargs.get("ci", 1)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
-    """Deselect the tests of other tiers. They are sampled before `-k` applies, and counted after it."""
-    if config.getoption("thorough"):
-        return (yield)
-    wanted = Tier.CI if config.getoption("ci") else Tier.QUICK
-    others = {item: tier for item, tier in iter_tiers(items) if tier != wanted and not is_named(item, config)}
+    """Deselect the tests of other tiers. They are counted after `-k` applies."""
     result = yield
-    deselected = [item for item in items if item in others]
-    items[:] = [item for item in items if item not in others]
-    config.hook.pytest_deselected(items=deselected)
-    config.stash[LEFT_OUT] = sum(others[item] > wanted for item in deselected)
+    if not config.getoption("thorough"):
+        wanted = Tier.CI if config.getoption("ci") else Tier.QUICK
+        others = {item for item in items if item.stash[TIER] != wanted and not is_named(item, config)}
+        items[:] = [item for item in items if item not in others]
+        config.hook.pytest_deselected(items=list(others))
+        config.stash[LEFT_OUT] = sum(item.stash[TIER] > wanted for item in others)
     return result
 
 

@@ -60,7 +60,7 @@ def detect(sources: Sources, tiers: list[str], fault: Fault) -> Detection:
                 return Detection(tier, "cargo test")
             for selection in (fault.areas, other_areas):
                 if test := find_failure(package, [*_TIERS[tier], *selection]):
-                    file, _, function = test.partition("::")
+                    file, *_, function = test.split("::")
                     if find_failure(sources.correct, [*_TIERS[tier], file, "-k", function]):
                         raise BenchmarkError(f"{test} fails without a fault too")
                     return Detection(tier, test)

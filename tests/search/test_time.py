@@ -185,7 +185,6 @@ class Hoards(Counts):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(2)
 @pytest.mark.skipif(not os.path.exists("/proc/self/statm"), reason="needs /proc")
 @pytest.mark.parametrize("check", [explore, prove])
 def test_the_memory_limit_includes_python_values(check: Callable[..., Any]) -> None:
