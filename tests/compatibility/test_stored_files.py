@@ -21,7 +21,8 @@ ANSWERS = {
 
 @pytest.mark.sampled(71)
 @pytest.mark.parametrize("name", ANSWERS)
-def test_a_stored_file_gives_the_same_answer(name, request):
+def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
     if Path(name).stem in ("simulated", "simulation"):
         request.getfixturevalue("needs_supervisor")
     assert answer(RELEASES / name) == ANSWERS[name]

@@ -218,7 +218,7 @@ def test_transactions_hold_if_they_do_for_some_known_values(is_list: bool, level
         "consistency": levels,
         "allow_vacuous": True,
     }
-    for _ in range(scale_count(50)):
+    for _ in range(max(scale_count(50), 8)):
         operations = draw_transactions(rng, is_list=is_list)
         choices = (dict(zip(KEYS, pair, strict=True)) for pair in product(values, repeat=2))
         histories = (with_known_initial(operations, initial, is_list=is_list) for initial in choices)

@@ -90,7 +90,7 @@ def test_every_method_is_called(name: str) -> None:
     find(
         desk_programs(),
         lambda program: name in collect_method_names(program),
-        settings=settings(database=None, derandomize=True),
+        settings=settings(max_examples=50, database=None, derandomize=True),
     )
 
 
