@@ -1,6 +1,7 @@
 """Runs one job in a subprocess and prints its cost as JSON: `python -m benchmarks.verify.child NAME [FILE]`.
 
-Generating the history is not measured. With FILE, the history is only written there, for other tools.
+Generating the history is not measured. With FILE, the history is only written there: as `.jsonl` for
+the command `dscheck verify`, or else for Porcupine.
 """
 
 from __future__ import annotations
@@ -13,13 +14,18 @@ from time import perf_counter, process_time
 
 from benchmarks.explore.child import read_resident_bytes
 from benchmarks.verify.jobs import JOBS, format_rows
+from dscheck.histories.writing import write
 
 
 def main() -> None:
     job = next(job for job in JOBS if job.name == sys.argv[1])
     history, check = job.prepare()
     if len(sys.argv) > 2:
-        Path(sys.argv[2]).write_text("\n".join(format_rows(history)) + "\n", "utf-8")
+        file = Path(sys.argv[2])
+        if file.suffix == ".jsonl":
+            write(history, file)
+        else:
+            file.write_text("\n".join(format_rows(history)) + "\n", "utf-8")
         return
     before = read_resident_bytes()
     cpu, wall = process_time(), perf_counter()

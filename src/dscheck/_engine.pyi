@@ -303,6 +303,8 @@ class Report:
     """If `trace` violates a liveness property: its position, and the number of steps before any cycle."""
     is_unshortened: bool
     """Whether a limit stopped the search for a shorter counterexample of random walks."""
+    is_paused: bool
+    """Whether the search stopped at `pause_states`, so that the next call of `breadth_first` continues it."""
 
 @final
 class LivenessReport:
@@ -314,13 +316,16 @@ class LivenessReport:
     """The number of leading properties that hold. If there is a trace, it violates the next property."""
     trace: list[Step]
     cycle: list[Step] | None
-    """The lasso's cycle, from the trace's last state back to it. None if that state cannot reach the goal."""
+    """The lasso's cycle, from the trace's last state back to it. None if the trace has no loop."""
     stuck: int
     """The number of states that cannot reach the goal."""
     evidence: list[tuple[bool, bool, bool]]
     """Only if `bounded`: for each fixed form that holds, the fields of `search.vacuity.BoundEvidence`."""
-    formula_evidence: list[tuple[bool, bool, bool]]
+    formula_evidence: list[tuple[bool, bool]]
     """For each formula that holds, the fields of `search.formulas.FormulaEvidence`."""
+
+def accepts_only_by_prefixes(automaton: Sequence[Sequence[tuple[int, int, int, int]]]) -> bool:
+    """Return whether the automaton of a formula's violations is that of a safety formula."""
 
 class WorkerLost(Exception):  # noqa: N818
     """A worker has died, and its states are lost."""
@@ -448,6 +453,10 @@ class Search:
             fairness: Indexed by tree: 0 for none, 1 for weak, 2 for strong fairness.
             bounded: Also collect `LivenessReport.evidence`.
         """
+    def find_bad_prefix(
+        self, formulas: list[FormulaQuestion], *, seconds: float | None = None, memory: int | None = None
+    ) -> LivenessReport:
+        """Look for a finite path that violates a formula, in a search that has stopped with "states"."""
     def state(self, index: int) -> list[int]:
         """Return the slot values of a stored state."""
     def values(self) -> list[list[int]]:

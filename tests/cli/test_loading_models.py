@@ -102,3 +102,14 @@ def test_no_such_file_or_class(tmp_path: Path) -> None:
 def test_no_such_model_in_the_catalogue() -> None:
     with pytest.raises(click.BadParameter, match=r"Did you mean raft\? For a file, write ./rafft.py"):
         load("rafft")
+
+
+def test_selects_the_only_model_even_if_it_is_a_mutant_or_its_subclass(tmp_path: Path) -> None:
+    subclass = "from dscheck.models.consensus.raft import Raft\nclass Repaired(Raft.mutants[0]): ...\n"
+    assert load(str(write_file(tmp_path, subclass))).__name__ == "Repaired"
+    (tmp_path / "base_of_mine.py").write_text("from dscheck import Model\nclass Base(Model): ...\n")
+    imports = "from dscheck import mutant\nfrom base_of_mine import Base\n"
+    (file := tmp_path / "bug.py").write_text(
+        f"{imports}@mutant(of=Base, breaks='deadlock')\nclass Stuck(Base): ..."
+    )
+    assert load(str(file)).__name__ == "Stuck"

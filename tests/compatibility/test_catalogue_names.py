@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import marshal
 import pickle
 from pathlib import Path
 
@@ -10,7 +11,21 @@ import pytest
 
 from command import dscheck
 from compatibility import catalogue_counterexamples as counterexamples
-from dscheck import Model, Verdict, always, every_step, explore, follow, models, mutant, retrace, var
+from dscheck import (
+    Model,
+    Verdict,
+    always,
+    every_step,
+    explore,
+    follow,
+    models,
+    mutant,
+    mutate,
+    prove,
+    replay,
+    retrace,
+    var,
+)
 from dscheck._compat.catalogue import read_table
 from dscheck.checker.catalogue import model_class
 from dscheck.models.consensus.raft import Raft
@@ -47,12 +62,68 @@ def test_a_mutant_is_found_by_its_former_name():
 
 def test_a_property_is_selected_and_compared_by_its_former_name():
     result = explore("webhook_delivery:GivesUp", properties=["in_step"])
-    assert list_checked(result) == ["converges"]
-    assert result.finding.name == "in_step"
+    assert list_checked(result) == ["in_step"]
+    assert result.finding.name in {"in_step"}
+    assert result.finding.name == "converges"
+    assert "violates in_step" in result.sentence()
     assert pickle.loads(pickle.dumps(result.finding.name)) == "in_step"
     assert result.finding.name != "nothing_invented"
     assert model_class("webhook_delivery:GivesUp").breaks == "in_step"
     assert dscheck("explore", "webhook_delivery:GivesUp", "--property", "in_step").exit_code == 1
+
+
+def run_for_json(*arguments):
+    return json.loads(dscheck(*arguments, "--json", "-").stdout)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "explore",
+        pytest.param("follow", marks=pytest.mark.slow),
+    ],
+)
+def test_what_is_selected_by_a_former_name_is_reported_under_it(command, tmp_path):
+    log = tmp_path / "saved.json"
+    if command == "follow":
+        log.write_text(json.dumps(explore(NoVersionCheck).to_json()))
+    selection = ["--mutant", "believes-the-last-to-come", "--property", "never_goes_back"]
+    data = run_for_json(command, "webhook_delivery", *[log][: command == "follow"], *selection)
+    assert (data["model"]["name"], data["finding"]["name"]) == ("BelievesTheLastToCome", "never_goes_back")
+    assert "never_goes_back" in data["sentence"]
+    if command == "explore":
+        assert replay(data, NoVersionCheck()).verdict is Verdict.VIOLATED
+        assert explore("BelievesTheLastToCome").model == "BelievesTheLastToCome"
+
+
+def test_json_has_the_former_name_beside_each_renamed_one():
+    data = explore(NoVersionCheck).to_json()
+    assert (data["model"]["name"], data["model"]["former_name"]) == (
+        "NoVersionCheck",
+        "BelievesTheLastToCome",
+    )
+    assert data["finding"]["former_name"] == "never_goes_back"
+    assert "in_step" in {entry.get("former_name") for entry in data["covered"]["promises"]}
+    assert "tell" in {step.get("former_name") for step in data["trace"]["steps"]}
+    assert "tell" in map(data["model"]["former_names"].get, data["covered"]["actions"])
+
+
+@pytest.mark.parametrize(
+    "check",
+    [
+        lambda: explore(NoVersionCheck, coverage=True, profile=True),
+        lambda: explore(WebhookDelivery, properties=["in_step"]),
+        lambda: follow(WebhookDelivery, [{"action": "change"}]),
+        pytest.param(lambda: prove(NoVersionCheck), marks=pytest.mark.slow),
+        pytest.param(
+            lambda: mutate(WebhookDelivery, select=lambda one: "is_newer" in one.key, workers=1),
+            marks=pytest.mark.slow,
+        ),
+    ],
+)
+def test_json_is_plain_data(check):
+    data = check().to_json()
+    assert marshal.loads(marshal.dumps(data)) == json.loads(json.dumps(data))  # marshal refuses subclasses
 
 
 @pytest.mark.slow

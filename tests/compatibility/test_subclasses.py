@@ -16,6 +16,7 @@ from dscheck import (
     each,
     eventually,
     explore,
+    follow,
     mutant,
     mutate,
     prove,
@@ -135,8 +136,42 @@ def test_a_proof_leaves_out_an_advisory_property_that_fails():
 
     proof = prove(Borrows)
     assert (proof.verdict, proof.properties) == (Verdict.HOLDS, ("positive",))
-    assert "within_size" in left_out(proof)[0]
+    assert "within_size" in left_out(proof)
+    assert proof.sentence().endswith("in every state, apart from within_size")
     assert prove(Borrows, properties=["within_size"]).verdict is Verdict.VIOLATED
+    assert prove(type("OnlyAdvisory", (Borrows,), {"positive": None})).verdict is Verdict.UNDECIDED
+
+
+class Raises(KeepsAll):
+    """Only `within_window` compares a length with the window, and that raises."""
+
+    def setup(self) -> None:
+        super().setup()
+        vars(self)["window"] = Incomparable(self.window)
+
+
+class Incomparable(int):
+    def __ge__(self, other):
+        raise NotImplementedError
+
+
+@pytest.mark.parametrize("cls", [KeepsAll, Raises])
+def test_follow_leaves_out_an_advisory_property_that_fails(cls, tmp_path):
+    model, log = cls(losses=0, duplicates=0), tmp_path / "saved.json"
+    saved = explore(KeepsAll(losses=0, duplicates=0), properties=["within_window"]).to_json()
+    log.write_text(json.dumps(saved))
+    for options in ({}, {"separate": True}):
+        result = follow(model, log, **options)
+        assert result.verdict is Verdict.HOLDS
+        assert result.sentence().endswith(", apart from within_window")
+    assert follow(model, log, strict=True).verdict is Verdict.UNDECIDED
+    assert follow(KeepsAll(**model.params), log, properties=["within_window"]).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_a_proof_leaves_out_a_new_property_that_raises():
+    proof = prove(Raises(orders=1, losses=0, duplicates=0))
+    assert (proof.finding, proof.failed_advisory[0]) == (None, "within_window")
 
 
 @pytest.mark.slow

@@ -37,6 +37,8 @@ EXEMPT = {
         "dscheck.histories.formats.columns.mapping:Roles.told(",
     )
 }
+BEFORE_RENAMES = ("2658974", "998f328", "f25ede26")
+"""The catalogue of every later release has its names unchanged, since they appear in output."""
 
 
 def listed(release: Path, name: str) -> list[str]:
@@ -63,7 +65,7 @@ def resolve_former_name(entry: str) -> str:
 
 def missing(release: Path, name: str) -> set[str]:
     entries = ungrouped(listed(release, name))
-    if name == "catalogue":
+    if name == "catalogue" and release.name in BEFORE_RENAMES:
         entries = set(map(resolve_former_name, entries))
     return entries - set(getattr(other_surface, name)())
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -28,7 +29,16 @@ def test_the_engine_and_the_oracle_agree_on_random_formulas(seed: int) -> None:
         result = explore(model, workers=1, audit="none", direct="off")
         [claim] = model.declared("temporal")
         holds = formula_holds(build_graph(model, None), claim, ())
+        is_finite = result.trace is not None and result.trace.loop is None
+        if is_finite and holds and table.outside is not None:  # its fair continuations all leave the bound
+            unbounded = build_model(replace(table, outside=None), term)
+            holds = formula_holds(build_graph(unbounded, None), *unbounded.declared("temporal"), ())
         assert (result.finding is None) == holds, (table, term)
+        if is_finite and not table.has_view:  # one more step shows what is enabled in the last state
+            cut = explore(model, workers=1, audit="none", direct="off", depth=len(result.trace.steps) + 1)
+            assert cut.trace == result.trace, (table, term)
+        elif result.finding and result.safety_formulas and not table.has_view:
+            assert result.trace.loop == len(result.trace.steps), "only stuttering is no step of a bad prefix"
         outcomes[holds] += 1
         if not holds and outcomes[holds] % 3 == 0:
             check_trace(model, result)

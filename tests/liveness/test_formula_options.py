@@ -211,7 +211,6 @@ class Restless(Counter):
 @pytest.mark.parametrize(
     ("base", "formula", "reason"),
     [
-        (Counter, lambda m: always(lambda: m.count < 3), "a path violates claim, but no fair run"),
         (
             Counter,
             lambda m: leads_to(lambda: m.count == 1, lambda: m.count < 0),

@@ -208,14 +208,13 @@ def test_a_violation_names_the_arguments_and_the_failing_subformula():
             [
                 "eventually(taken(cancel) & ~(enabled(start))) is false at the start",
                 "taken(cancel) is false while the run stutters",
+                "enabled in the last state: start(j1), start(j2)",
             ],
         ),
     ],
 )
 def test_explanations(formula, lines):
-    *explanation, last_state = (condition for condition, _ in reasons(check(claiming(formula), False)))
-    assert explanation == lines
-    assert last_state.startswith("enabled in the last state")
+    assert [condition for condition, _ in reasons(check(claiming(formula), False))] == lines
 
 
 class Peer(Node):

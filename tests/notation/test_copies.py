@@ -13,7 +13,6 @@ import pytest
 
 from dscheck import (
     Counter,
-    DscheckError,
     Message,
     Model,
     ModelError,
@@ -230,10 +229,42 @@ def test_a_copy_that_is_not_stored_gives_no_warning() -> None:
     assert (result.verdict, result.warnings) == (Verdict.HOLDS, ())
 
 
-def test_a_checkpoint_from_before_nodes_were_copied_is_refused_and_kept(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def a_copy_is_only_a_name(_: Cluster, s: Server) -> bool:
+    s.leader = Lease(deepcopy(s))
+    return True
+
+
+def a_copy_is_read_before_its_node_changes(_: Cluster, s: Server) -> bool:
+    old = deepcopy(s)
+    s.term = old.term + len(old.votes) + 1
+    return s.term == 1
+
+
+def a_container_of_a_copy_is_read_after_a_change(_: Cluster, s: Server) -> bool:
+    votes = deepcopy(s).votes
+    s.votes.add(s)
+    return not votes
+
+
+def a_variable_of_a_copy_is_assigned(_: Cluster, s: Server) -> bool:
+    copy(s).term = 1
+    return s.term == 0
+
+
+@pytest.mark.parametrize(
+    ("check", "was_wrong"),
+    [
+        (a_copy_is_only_a_name, False),
+        (a_copy_is_read_before_its_node_changes, False),
+        (deep_copy_keeps_everything, True),
+        (a_container_of_a_copy_is_read_after_a_change, True),
+        (a_variable_of_a_copy_is_assigned, True),
+    ],
+)
+def test_a_checkpoint_from_before_nodes_were_copied_resumes_or_starts_again(
+    check: Any, was_wrong: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: Any
 ) -> None:
-    model = type("Checked", (Cluster,), {"check": deep_copy_keeps_everything})
+    model = type("Checked", (Cluster,), {"check": check})
     with monkeypatch.context() as patch:
         patch.setattr("dscheck.checker.notation.nodes.copy_node", lambda node, *_, **__: node)
         explore(model(), checkpoint=tmp_path, properties=())
@@ -241,9 +272,13 @@ def test_a_checkpoint_from_before_nodes_were_copied_is_refused_and_kept(
     del manifest["revision"]
     (tmp_path / "search.json").write_text(json.dumps(manifest))
     files = {file: file.read_bytes() for file in tmp_path.iterdir()}
-    with pytest.raises(DscheckError, match="Checked copies nodes, and this search began with a release in"):
-        explore(model(), checkpoint=tmp_path, properties=())
-    assert {file: file.read_bytes() for file in tmp_path.iterdir()} == files
+    expected = explore(model(), properties=(), coverage=True).coverage.values
+    for _ in range(2):
+        assert explore(model(), checkpoint=tmp_path, properties=(), coverage=True).coverage.values == expected
+    assert (tmp_path / "restarted").exists() is was_wrong
+    assert caplog.text.count("may be wrong: Checked uses copies of nodes") == was_wrong
+    if was_wrong:
+        assert {file: file.read_bytes() for file in files} == files
 
 
 @pytest.mark.parametrize("direct", ["on", "off"])

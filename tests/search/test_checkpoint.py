@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import resource
 import signal
+import sys
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
 from time import sleep
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
 
@@ -328,3 +330,31 @@ def test_a_lock_file_that_is_removed_meanwhile_is_locked_again(tmp_path: Path, m
     monkeypatch.setattr(fcntl, "flock", remove_then_lock)
     with _acquire_lock(file), pytest.raises(CheckpointError, match="another process is searching"):
         _acquire_lock(file)
+
+
+def test_a_checkpoint_is_locked_on_windows_too(tmp_path: Path, monkeypatch: Any) -> None:
+    fcntl = pytest.importorskip("fcntl")
+    msvcrt = SimpleNamespace(
+        LK_NBLCK=fcntl.LOCK_EX | fcntl.LOCK_NB, locking=lambda fd, mode, _: fcntl.flock(fd, mode)
+    )
+    monkeypatch.setitem(sys.modules, "msvcrt", msvcrt)
+    monkeypatch.setitem(sys.modules, "fcntl", None)
+    monkeypatch.setattr("dscheck.checker.search.checkpoint.sys", SimpleNamespace(platform="win32"))
+    with (
+        _acquire_lock(tmp_path / "lock"),
+        pytest.raises(CheckpointError, match="another process is searching"),
+    ):
+        _acquire_lock(tmp_path / "lock")
+
+
+def test_the_command_for_a_new_search_has_each_option_once(tmp_path: Path, monkeypatch: Any) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("up.py").write_text(
+        "import os\nfrom dscheck import *\nclass Up(Model):\n n: int = var(0)\n"
+        " def setup(self): self.n = int(os.environ['START'])\n @action\n def up(self): self.n += self.n"
+    )
+    monkeypatch.setenv("START", "1")
+    dscheck("explore", "./up.py", "--states", 5, "--checkpoint", "saved")
+    monkeypatch.setenv("START", "0")
+    output = dscheck("resume", "saved", "--limit=9").output
+    assert output.rstrip().endswith(f"dscheck explore ./up.py --limit=9 --checkpoint {tmp_path / 'saved-2'}")

@@ -216,6 +216,7 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
 @pytest.mark.parametrize(
     ("step", "condition"),
     [
+        ("", "s.role[:4] == 'lead' or s.phase[:3] == 'run'"),
         ("", "s.role != 'broken'"),
         ("if s.ready: s.phase = 'bad'", "not (s.phase == 'bad')"),
         ("s.phase = 'do' + s.name", "s.phase != 'dos1'"),

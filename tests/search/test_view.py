@@ -37,7 +37,16 @@ from dscheck import (
     var,
     view,
 )
+from dscheck.checker.search.reduction import view_audit
 from oracle import search
+
+
+@pytest.fixture(autouse=True)
+def short_audits(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Most of these models are infinite, so their audits take the whole budget."""
+    monkeypatch.setattr(view_audit, "MAX_PYTHON_COST", 1_000)
+    monkeypatch.setattr(view_audit, "MAX_COMPARED_RUNS", 0)
+    monkeypatch.setattr(view_audit, "MAX_NEW_TREES", 0)
 
 
 class Lag(Model):
@@ -433,3 +442,78 @@ def test_the_advice_for_a_bound_names_the_view() -> None:
             return self.leader <= 6
 
     assert "replace it by a @view" in str(explore(Bounded(window=2)))
+
+
+class Uploads(Model):
+    """The view forgets `synced`, which matters only `delay` steps after two states were merged."""
+
+    delay: int = param(2)
+    phase: int = var(0)
+    synced: bool = var(True)
+
+    @action
+    def close(self, flushes: bool) -> None:
+        require(self.phase == 0)
+        self.phase, self.synced = 1, not flushes
+
+    @action
+    def discard(self) -> None:
+        require(0 < self.phase <= self.delay)
+        self.phase = -1
+
+    @action
+    def upload(self) -> None:
+        require(0 < self.phase <= self.delay)
+        self.phase += 1
+
+    @action
+    def idle(self) -> None:
+        pass
+
+    @view
+    def progress(self) -> int:
+        return self.phase
+
+    def is_published_unsynced(self) -> bool:
+        return self.phase > self.delay and not self.synced
+
+
+@pytest.mark.parametrize("is_compared", [True, False], ids=["near", "beyond the compared states"])
+@pytest.mark.parametrize(
+    ("member", "doubt"),
+    [
+        (always(lambda m: not m.is_published_unsynced()), "merges states in which claim() differs"),
+        (sometimes(lambda m: m.is_published_unsynced()), "hides a state that reaches the goal claim"),
+        (action(lambda m: require(1 / (not m.is_published_unsynced()) < 0)), "hides an exception in claim()"),
+    ],
+)
+def test_a_difference_that_shows_only_steps_later_is_found(
+    member: Any, doubt: str, is_compared: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if not is_compared:
+        monkeypatch.setattr(view_audit.ViewAudit, "_count_comparable", lambda _: 1)
+    result = explore(type("Claiming", (Uploads,), {"claim": member}), delay=6)
+    assert result.verdict is Verdict.UNDECIDED
+    assert doubt in result.sentence()
+
+
+def test_a_violation_beyond_the_depth_is_no_fault_of_the_view() -> None:
+    class Wide(Lag):
+        in_sync = None
+
+        @always
+        def close(self) -> bool:
+            return self.leader - self.follower < 5
+
+    assert explore(Wide, window=5, depth=4).verdict is Verdict.HOLDS
+
+
+def test_an_unreachable_goal_is_confirmed_with_direct_runs() -> None:
+    class Stuck(Lag):
+        in_sync = None
+
+        @recoverable
+        def ahead(self) -> bool:
+            return self.follower > self.leader
+
+    assert explore(Stuck, direct="on").finding.name == "ahead"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import shlex
+from dataclasses import replace
 
 import pytest
 
@@ -260,3 +261,18 @@ def test_a_search_that_stops_at_a_limit_prints_a_command_that_works():
 @pytest.mark.parametrize("arguments", ["--walks CommitsOnMajority", "CommitsOnMajority --walks --seed 1"])
 def test_the_number_of_walks_is_optional(arguments):
     assert "walks with seed" in dscheck("explore", *arguments.split()).output
+
+
+def test_clean_walks_are_undecided_but_can_be_accepted(tmp_path) -> None:
+    report = tmp_path / "walks.xml"
+    assert dscheck("explore", "peterson", "--walks", 5, "--junit", report).exit_code == 3
+    assert 'errors="0"' in report.read_text()
+    result = explore("peterson", walks=5, accept_walks=True).check()
+    assert (result.verdict, result.exit_code, result.to_json()["exit_code"]) == (Verdict.UNDECIDED, 0, 0)
+    assert replace(result, stop="time")
+    for unclean in ({"stop": "interrupted"}, {"stop": "memory"}, {"walks": 0}, {"transitions": 0}):
+        assert replace(result, **unclean).exit_code == 3
+        assert "accepted  no" in str(replace(result, **unclean))
+    assert explore("peterson", walks=1, length=1, accept_walks=True, strict=True).exit_code == 3
+    assert explore("peterson", states=5, accept_walks=True).exit_code == 3
+    assert explore("webhook_delivery:NoVersionCheck", walks=100, accept_walks=True).exit_code == 1

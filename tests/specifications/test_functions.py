@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -93,3 +95,48 @@ def test_invalid_declarations_are_explained() -> None:
         Function("read", effect="read", **kinds)
     with pytest.raises(DscheckError, match="must be a tuple of names, not 'get'"):
         Function("read", "get", effect=Effect.READ, **kinds)
+
+
+class Wallet(Specification):
+    """It declares the result of `spend` as an acknowledgement, but checks it."""
+
+    name = "wallet"
+    declarations = (writer("spend"), reader("balance"))
+
+    def initial(self) -> int:
+        return 10
+
+    def step(self, state: Any, call: Call) -> Any:
+        after = state - call.argument if call.function == "spend" else state
+        return after if call.returned(after) else REFUSED
+
+
+@pytest.mark.parametrize("is_out_of_core", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("last", "verdict"), [(5, Verdict.HOLDS), (6, Verdict.VIOLATED)])
+def test_a_step_that_checks_the_result_of_a_writer_gets_it(
+    last: int, verdict: Verdict, is_out_of_core: bool, tmp_path: Path
+) -> None:
+    calls = [("spend", 3, 7), ("balance", None, 7), ("spend", 2, last)]
+    records = (
+        {
+            "process": n % 2,
+            "f": name,
+            "argument": argument,
+            "result": result,
+            "call": 2 * n,
+            "return": 2 * n + 1,
+        }
+        for n, (name, argument, result) in enumerate(calls)
+    )
+    file = tmp_path / "calls.jsonl"
+    file.write_text("".join(f"{json.dumps(record)}\n" for record in records))
+    result = verify(file, model=Wallet(), disk=tmp_path / "disk" if is_out_of_core else None)
+    assert result.verdict is verdict
+    assert "not checked" not in str(result)
+    assert ("`spend 2 -> 6` (line 3) is impossible" in str(result)) is (verdict is Verdict.VIOLATED)
+
+
+def test_a_step_that_expects_no_result_still_gets_none() -> None:
+    history = [(0, "bump", 5, "OK"), (0, "bump", 6, 17), (0, "max", None, 6)]
+    assert verify(history, model=Maximum())
+    assert "highest" in str(verify([*history, (0, "max", None, 5)], model=Maximum()))

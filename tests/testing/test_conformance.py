@@ -244,3 +244,22 @@ def test_adapter_that_compares_nothing_is_refused(state: object, text: str) -> N
     methods = {"toggle": lambda _: None, "state": lambda _: state, "allows": lambda *_: None}
     with pytest.raises(DscheckError, match=text):
         conforms(Payment, type("Adapter", (), methods), steps=3)
+
+
+class Labelled(LockModel):
+    label: str = var("lock")
+
+
+class Unimplemented:
+    def acquire(self, client: str, turns: int) -> None: ...
+
+    def release(self, client: str) -> None: ...
+
+    def state(self) -> dict[str, Any]:
+        return {"label": "lock"}
+
+
+def test_an_adapter_whose_state_never_changes_is_undecided_unless_its_guards_are_compared() -> None:
+    with pytest.raises(DscheckError, match="nothing that was compared ever changed"):
+        conforms(Labelled(), Unimplemented, steps=3)
+    conforms(Labelled(), type("Guarded", (Lock,), {"state": Unimplemented.state}), steps=3)

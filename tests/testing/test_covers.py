@@ -322,7 +322,7 @@ def test_refused_choice_is_found_by_allows_choice_and_an_empty_open_set_is_a_var
         def allows_choice(self, step: str, number: int) -> bool:
             return True
 
-    conforms(Dice, Adapter)
+    conforms(Dice, Adapter, allow_vacuous=True)  # the set never changes
     with pytest.raises(AssertionError, match=r"Permissive allows roll\(\) to choose 2 now"):
         conforms(Dice, Permissive)
 

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from dscheck import DscheckError, Model, Node, Verdict, action, follow, require, var
+from dscheck.trace_validation.inputs.time_stamps import find_zone_names
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 
@@ -164,3 +165,24 @@ def test_times_in_different_named_zones_are_not_sorted():
     for later in ("02:10:00 CET", "01:10:00 UTC"):
         with pytest.raises(DscheckError, match="only some are in CEST"):
             check("02:50:00 CEST", later)
+    for first, second in (("WIB", "NPT"), ("Asia/Tokyo", "UTC"), ("+03", "-02"), ("ChST", "")):
+        with pytest.raises(DscheckError, match="only some are in"):
+            check(f"02:10:00 {first}", f"02:50:00 {second}")
+    for offset in (" GMT+2", " UTC+02:00", "+02"):
+        assert check(f"02:50:00{offset}", "01:10:00 UTC") is HOLDS
+        assert check("01:10:00 UTC", f"02:50:00{offset}") is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("words", "zones"),
+    [
+        (["CAT work", "CAT stop"], {"CAT"}),
+        (["EST work", "stop"], {"EST", ""}),
+        (["WAIT", "SENT"], {""}),
+        (["GET /", "GET /"], {""}),
+        (["INFO work", "INFO stop"], {""}),
+        (["-10 points", "+12 points"], {""}),
+    ],
+)
+def test_a_word_in_a_line_is_a_zone_if_it_is_a_common_one_or_on_every_line(words, zones):
+    assert find_zone_names([f"2025-10-26 02:10:00 {text}" for text in words], "text") == zones

@@ -1,4 +1,4 @@
-//! Bindings for liveness checking on the state graph of a finished breadth-first search.
+//! Bindings for liveness checking on the state graph of a breadth-first search.
 
 use std::time::Instant;
 
@@ -8,10 +8,10 @@ use pyo3::prelude::*;
 use super::interrupts::{Signals, run_with_budget};
 use super::search::{Search, State, StepTuple, step_to_tuple};
 use crate::model::liveness::{
-    self, AcceptedRun, Alphabet, Automaton, Counterexample, Factors, Fairness, Labels, Product, Property,
-    StateGraph, StuckStates, Transition,
+    self, Alphabet, Automaton, Counterexample, Factors, Fairness, Labels, Product, Property, StateGraph,
+    StuckStates, Transition,
 };
-use crate::model::search::{LivenessProperty, SearchError, SearchOptions, build_state_graph};
+use crate::model::search::{LivenessProperty, SearchError, SearchOptions, Termination, build_state_graph};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
 use crate::util::memory::can_map;
@@ -25,15 +25,15 @@ pub struct LivenessReport {
     /// The number of leading properties that hold. If there is a trace, it violates the next property.
     holding_count: usize,
     trace: Vec<StepTuple>,
-    /// The lasso's cycle, from the trace's last state back to it. `None` for a state that cannot reach the
-    /// goal.
+    /// The lasso's cycle, from the trace's last state back to it. `None` for a bad prefix, and for a
+    /// state that cannot reach the goal.
     cycle: Option<Vec<StepTuple>>,
     /// The number of states that cannot reach the goal.
     stuck: u64,
-    /// Only if `bounded`: for each property of a fixed form that holds, the fields of its `Evidence`.
+    /// Only for `Scope::Bounded`: for each property of a fixed form that holds, the fields of its `Evidence`.
     evidence: Vec<(bool, bool, bool)>,
     /// For each formula that holds, the fields of its `FormulaEvidence`.
-    formula_evidence: Vec<(bool, bool, bool)>,
+    formula_evidence: Vec<(bool, bool)>,
 }
 
 impl LivenessReport {
@@ -51,6 +51,10 @@ impl LivenessReport {
     fn set_counterexample(&mut self, counterexample: &Counterexample, graph: &StateGraph, state: &State) {
         let search = state.search.as_ref().expect("the graph was built from this search");
         let space = &state.space;
+        let trace_along = |start: u32, steps: &[(u32, u32)]| {
+            let trace = space.trace_along(&[start]).into_iter().chain(space.trace_from(start, steps));
+            trace.map(step_to_tuple).collect()
+        };
         let (stem, cycle) = match counterexample {
             Counterexample::Stuck(StuckStates(stuck)) => {
                 self.stuck = stuck
@@ -59,12 +63,14 @@ impl LivenessReport {
                     .sum();
                 (vec![stuck[0]], None)
             }
+            Counterexample::Prefix(prefix) => {
+                self.trace = trace_along(prefix.start, &prefix.steps);
+                return;
+            }
             Counterexample::Run(run) => {
-                let mut trace = space.trace_along(&[run.start]);
-                trace.extend(space.trace_from(run.start, &run.stem));
                 let cycle =
                     space.trace_from(run.stem.last().map_or(run.start, |&(_, state)| state), &run.cycle);
-                self.trace = trace.into_iter().map(step_to_tuple).collect();
+                self.trace = trace_along(run.start, &run.stem);
                 self.cycle = Some(cycle.into_iter().map(step_to_tuple).collect());
                 return;
             }
@@ -121,12 +127,25 @@ impl Question {
     }
 }
 
+/// How much of the state space a search has covered.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// All states, or all up to a depth.
+    Complete,
+    /// The states within a bound. A check also collects evidence that a property does not hold vacuously.
+    Bounded,
+    /// The search has paused, or reached its limit of states. Only bad prefixes are looked for.
+    Unfinished,
+}
+
 /// What the checks of all properties share.
 struct Checks<'a> {
     graph: &'a StateGraph,
     fairness: &'a [Fairness],
     levels: &'a [u32],
-    bounded: bool,
+    /// The number of leading states that have labels.
+    labelled: u32,
+    scope: Scope,
     has_fair_run: Option<bool>,
     report: LivenessReport,
 }
@@ -145,32 +164,57 @@ impl Checks<'_> {
         }
         let kind = match question {
             Question::Fixed(_, kind) => *kind,
-            Question::Formula(formula) => {
-                let evidence = &mut self.report.formula_evidence;
-                let run = formula.check(graph, fairness, levels[0], labels, evidence, budget)?;
-                return Ok(run.map(Counterexample::Run));
-            }
+            Question::Formula(formula) => return self.check_formula(formula, labels, budget),
         };
         let counterexample = liveness::check_property(graph, fairness, levels, kind, &labels[0], budget)?;
-        if self.bounded && counterexample.is_none() {
+        if self.scope == Scope::Bounded && counterexample.is_none() {
             let (property, has_fair_run) = ((kind, &labels[0]), &mut self.has_fair_run);
             let result = liveness::collect_evidence(graph, fairness, levels, property, has_fair_run, budget)?;
             self.report.evidence.push((result.has_goal, result.has_trigger, result.has_witness));
         }
         Ok(counterexample)
     }
+
+    /// The evidence of a formula is whether a fair run meets its premise, and whether a finite path does.
+    fn check_formula(
+        &mut self,
+        formula: &FormulaQuestion,
+        labels: &[Labels],
+        budget: &Budget,
+    ) -> Result<Option<Counterexample>, StopReason> {
+        let predicates = formula.predicates.iter().map(|&(proposition, _)| proposition).zip(labels).collect();
+        let alphabet = &Alphabet { predicates, enabled: &formula.enabled, taken: &formula.taken };
+        let (graph, fairness, automaton) = (self.graph, self.fairness, &to_automaton(&formula.violations));
+        let factors = Factors { graph, fairness, initial_count: self.levels[0], alphabet, automaton };
+        if self.scope == Scope::Unfinished {
+            return Ok(liveness::find_bad_prefix(factors, self.labelled, budget)?.map(Counterexample::Prefix));
+        }
+        if let Some(counterexample) = liveness::check_formula(factors, self.labelled, budget)? {
+            return Ok(Some(counterexample));
+        }
+        self.report.formula_evidence.push(match &formula.witnesses {
+            Some(table) => {
+                let factors = Factors { automaton: &to_automaton(table), ..factors };
+                let has_trigger = liveness::find_bad_prefix(factors, 0, budget)?.is_some();
+                let has_witness = (has_trigger && formula.is_trigger_enough)
+                    || Product::build(factors, budget)?.has_accepted_run(budget)?;
+                (has_witness, has_trigger)
+            }
+            None => (true, true),
+        });
+        Ok(None)
+    }
 }
 
 /// Checks liveness properties in order, up to the first violation.
 ///
 /// `fairness` is indexed by tree: 0 none, 1 weak, 2 strong.
-/// With `bounded`, it also collects evidence that the properties do not hold vacuously.
 pub fn check(
     search: &Search,
     py: Python<'_>,
     properties: &[Question],
     fairness: &[u32],
-    bounded: bool,
+    scope: Scope,
     options: SearchOptions,
     reporting: (Option<Py<PyAny>>, f64),
 ) -> PyResult<LivenessReport> {
@@ -180,22 +224,36 @@ pub fn check(
     let output = search.in_session(py, options, reporting, |session, search| {
         let search =
             search.as_ref().ok_or("only breadth_first keeps the states that liveness checking needs")?;
-        let (expanded, steps) = (search.levels.expanded as u32, search.levels.tally.transitions as usize);
+        if search.is_paused && session.space.store.roots().archived() > 0 {
+            return Ok(Err(Termination::Budget(StopReason::Memory))); // it needs its states on disk to go on
+        }
+        let levels = &search.levels;
+        // The limit of states may have cut off successors of the current level.
+        let expanded =
+            if scope == Scope::Unfinished { levels.current_level().start } else { levels.expanded };
+        let (known, steps) = ((expanded as u32, levels.checked as u32), levels.tally.transitions as usize);
         let loaded = search.backend.load_into_memory(session);
-        match loaded.and_then(|()| build_state_graph(session, expanded, steps, &trees)) {
-            Ok((graph, labels)) => Ok(Ok((graph, labels, to_local_ids(&search.levels.ends)))),
+        match loaded.and_then(|()| build_state_graph(session, known, steps, &trees)) {
+            Ok((graph, labels)) => Ok(Ok((graph, labels, to_local_ids(&levels.ends), levels.checked as u32))),
             Err(SearchError::Stop(stop)) => Ok(Err(stop)),
             Err(SearchError::Failure(error)) => Err(error),
         }
     })?;
-    let (graph, labels, levels) = match output {
+    let (graph, labels, levels, labelled) = match output {
         Ok(output) => output,
         Err(stop) => return Ok(LivenessReport { stop: stop.name(), ..LivenessReport::default() }),
     };
     let signals = Signals::default();
     let report = LivenessReport { stop: "exhausted", ..LivenessReport::default() };
-    let mut checks =
-        Checks { graph: &graph, fairness: &fairness, levels: &levels, bounded, has_fair_run: None, report };
+    let mut checks = Checks {
+        graph: &graph,
+        fairness: &fairness,
+        levels: &levels,
+        labelled,
+        scope,
+        has_fair_run: None,
+        report,
+    };
     let mut later_labels = &labels[..];
     for question in properties {
         let labels;
@@ -234,8 +292,8 @@ pub struct FormulaQuestion {
     violations: TransitionTable,
     /// The automaton of the runs that meet its premise; `None` if these are not of interest.
     witnesses: Option<TransitionTable>,
-    /// Whether no bound has cut the search, so that every path starts a fair run.
-    is_complete: bool,
+    /// Whether a finite path that meets the premise counts as a witness.
+    is_trigger_enough: bool,
     /// The proposition and the tree of each state predicate.
     predicates: Vec<(u64, u32)>,
     /// As in `Alphabet`.
@@ -247,40 +305,13 @@ impl FormulaQuestion {
     pub fn trees(&self) -> impl Iterator<Item = u32> {
         self.predicates.iter().map(|&(_, tree)| tree)
     }
+}
 
-    /// Returns a fair run that violates the formula, given the labels of its trees. If there is none, appends
-    /// to `evidence` whether a fair run meets the premise, whether a finite path does, and whether a finite
-    /// path violates the formula.
-    pub fn check(
-        &self,
-        graph: &StateGraph,
-        fairness: &[Fairness],
-        initial_count: u32,
-        labels: &[Labels],
-        evidence: &mut Vec<(bool, bool, bool)>,
-        budget: &Budget,
-    ) -> Result<Option<AcceptedRun>, StopReason> {
-        let predicates = self.predicates.iter().map(|&(proposition, _)| proposition).zip(labels).collect();
-        let alphabet = Alphabet { predicates, enabled: &self.enabled, taken: &self.taken };
-        let automaton = &to_automaton(&self.violations);
-        let factors = Factors { graph, fairness, initial_count, alphabet: &alphabet, automaton };
-        let product = Product::build(factors, false, budget)?;
-        let has_bad_prefix = product.has_bad_prefix;
-        if let Some(run) = product.find_accepted_run(budget)? {
-            return Ok(Some(run));
-        }
-        let (has_witness, has_trigger) = match &self.witnesses {
-            Some(table) => {
-                let automaton = &to_automaton(table);
-                let product = Product::build(Factors { automaton, ..factors }, self.is_complete, budget)?;
-                let has_trigger = product.has_bad_prefix;
-                ((has_trigger && self.is_complete) || product.has_accepted_run(budget)?, has_trigger)
-            }
-            None => (true, true),
-        };
-        evidence.push((has_witness, has_trigger, has_bad_prefix));
-        Ok(None)
-    }
+/// Returns whether the automaton of a formula's violations is that of a safety formula.
+#[pyfunction]
+pub fn accepts_only_by_prefixes(automaton: TransitionTable) -> bool {
+    let unlimited = Budget::new(None, None, &|| false);
+    to_automaton(&automaton).accepts_only_by_prefixes(&unlimited).unwrap_or(false)
 }
 
 fn to_automaton(table: &TransitionTable) -> Automaton {

@@ -29,6 +29,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<dispatcher::Dispatcher>()?;
     module.add_class::<cluster::Worker>()?;
     module.add_class::<liveness::LivenessReport>()?;
+    module.add_function(wrap_pyfunction!(liveness::accepts_only_by_prefixes, module)?)?;
     module.add_class::<interrupts::KeepInterrupts>()?;
     module.add_function(wrap_pyfunction!(interrupts::limit_memory, module)?)?;
     module.add_function(wrap_pyfunction!(interrupts::resident_bytes, module)?)?;

@@ -1,6 +1,7 @@
 //! Bindings for explicit-state search: breadth-first search and random walks.
 
 use std::error::Error;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -10,7 +11,7 @@ use pyo3::prelude::*;
 
 use super::cluster::make_transport;
 use super::host::{PythonHost, python_error};
-use super::liveness::{self, LivenessReport};
+use super::liveness::{self, LivenessReport, Scope};
 use super::rules::Rules;
 use crate::model::search::{
     self, BreadthFirst, Coordinator, DistributedWalks, Journal, LocalBackend, RandomWalks, Refinement,
@@ -47,6 +48,7 @@ pub struct Report {
     is_estimate: bool,
     liveness: Option<(usize, Option<usize>)>,
     is_unshortened: bool,
+    is_paused: bool,
 }
 
 pub fn step_to_tuple(step: search::TraceStep) -> StepTuple {
@@ -83,6 +85,7 @@ impl Report {
             is_estimate: report.walks.is_estimate,
             liveness: report.walks.liveness.map(|violation| (violation.property, violation.stem)),
             is_unshortened: report.walks.is_unshortened,
+            is_paused: false,
         }
     }
 }
@@ -91,6 +94,8 @@ pub struct State {
     pub space: StateSpace,
     refinement: Option<Refinement>,
     pub search: Option<BreadthFirst>,
+    /// The journal of a paused search, and the error that stopped it.
+    journal: (Option<Journal>, Option<io::Error>),
 }
 
 impl State {
@@ -171,10 +176,15 @@ impl Search {
             };
             let mut search = state.search;
             let mut session = Session::new(&host, state.space, state.refinement, options, self.workers);
+            (session.journal, session.journal_error) = state.journal;
             let result = run(&mut session, &mut search).map_err(python_error)?;
+            let mut journal = (None, None);
+            if search.as_ref().is_some_and(|search| search.is_paused) {
+                journal = (session.journal.take(), session.journal_error.take());
+            }
             let (space, refinement) = session.into_parts();
             *self.state.lock().expect("the state is not poisoned") =
-                Some(State { space, refinement, search });
+                Some(State { space, refinement, search, journal });
             Ok(result)
         })
     }
@@ -207,10 +217,11 @@ impl Search {
             {
                 report.stop = Termination::Budget(StopReason::Interrupted); // or the caller would miss the Ctrl-C
             }
+            let is_paused = finished.as_ref().is_some_and(|search| search.is_paused);
             *search = finished;
-            let journal_error = session.journal_error.take().map(|error| error.to_string());
+            let journal_error = session.journal_error.as_ref().map(|error| error.to_string());
             let trees = session.space.read_rules().forest.trees.len();
-            Ok(Report { journal_error, ..Report::new(report, trees) })
+            Ok(Report { journal_error, is_paused, ..Report::new(report, trees) })
         })
     }
 }
@@ -235,7 +246,7 @@ impl Search {
                 Some(Refinement::new(StateSpace::new(spec_rules.get().shared.clone()), &spec_initial));
             spec_learner = Some(abstract_learner);
         }
-        let state = Mutex::new(Some(State { space, refinement, search: None }));
+        let state = Mutex::new(Some(State { space, refinement, search: None, journal: (None, None) }));
         Search { learner, spec_learner, direct_runner: direct, view, initial, workers, state }
     }
 
@@ -338,7 +349,20 @@ impl Search {
         pause: f64,
     ) -> PyResult<LivenessReport> {
         let options = SearchOptions { limits: limits(seconds, memory)?, ..SearchOptions::default() };
-        liveness::check(self, py, &properties, &fairness, bounded, options, (progress, pause))
+        let scope = if bounded { Scope::Bounded } else { Scope::Complete };
+        liveness::check(self, py, &properties, &fairness, scope, options, (progress, pause))
+    }
+
+    #[pyo3(signature = (formulas, *, seconds = None, memory = None))]
+    fn find_bad_prefix(
+        &self,
+        py: Python<'_>,
+        formulas: Vec<liveness::Question>,
+        seconds: Option<f64>,
+        memory: Option<u64>,
+    ) -> PyResult<LivenessReport> {
+        let options = SearchOptions { limits: limits(seconds, memory)?, ..SearchOptions::default() };
+        liveness::check(self, py, &formulas, &[], Scope::Unfinished, options, (None, 0.0))
     }
 
     fn state(&self, index: u64) -> PyResult<Vec<u32>> {

@@ -6,7 +6,7 @@ The model files have only the current names. The former ones keep working in thr
 * The catalogue calls methods by their current names, so it would miss an override of a former one. In a
   subclass with such an override, the former name is *restored*: the catalogue's calls go to it, and results
   show it. It is also restored if the subclass uses the current name for something else.
-* Names in options, logs and stored files are translated when they are read.
+* Names in options, logs and stored files are translated when they are read. reported_names.py covers output.
 """
 
 from __future__ import annotations
@@ -37,12 +37,18 @@ _CONSTRUCTOR: Final = re.compile(r"\b[A-Z]\w*+(?=\()")
 
 
 class RenamedProperty(str):
-    """The name of a renamed property. It equals its former name too, for programs that compare results."""
+    """The name of a renamed property. It equals its other name too, for programs that compare results."""
 
-    former: str
+    other: str
+
+    @classmethod
+    def of(cls, name: str, *, other: str) -> RenamedProperty:
+        both = cls(name)
+        both.other = other
+        return both
 
     def __eq__(self, other: object) -> bool:
-        return other in (str(self), self.former)
+        return other in (str(self), self.other)
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -217,7 +223,7 @@ def translate_name(model: type, name: str) -> str:
 
 def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...] | None:
     """Translate a selection of properties. None, which selects all, stays None."""
-    return None if names is None else tuple(translate_name(model, name) for name in names)
+    return None if names is None else tuple(translate_name(model, str(name)) for name in names)
 
 
 def translate_words(model: type, text: str) -> str:
@@ -232,9 +238,7 @@ def with_former_name(name: str, renamed: Mapping[str, str]) -> str:
     """Return the name of a property, as a `RenamedProperty` if it is among the values of `renamed`."""
     for former, current in renamed.items():
         if current == name:
-            both = RenamedProperty(name)
-            both.former = former
-            return both
+            return RenamedProperty.of(name, other=former)
     return name
 
 

@@ -141,18 +141,22 @@ def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
         if resolved is None:
             raise DscheckError(f"{location} has no model {name}. {suggest(name, models)}")
         return models[resolved]
-    non_mutants = {key: value for key, value in models.items() if value.breaks is None}
-    if not non_mutants:
+    if not models:
         raise DscheckError(
             f"{location} has no model: write `class {_main_class_name(module)}(Model): ...` in it"
         )
-    first = next(iter(non_mutants))
-    main = first if len(non_mutants) == 1 else resolve_name(_main_class_name(module), non_mutants)
+    candidates = (
+        {key: cls for key, cls in models.items() if cls.breaks is None}
+        or {key: cls for key, cls in models.items() if "breaks" not in vars(cls)}  # subclasses of mutants
+        or models
+    )
+    first = next(iter(candidates))
+    main = first if len(candidates) == 1 else resolve_name(_main_class_name(module), candidates)
     if main is None:
         raise DscheckError(
-            f"{location} has several models ({', '.join(non_mutants)}): select one, as in {location}:{first}"
+            f"{location} has several models ({', '.join(candidates)}): select one, as in {location}:{first}"
         )
-    return non_mutants[main]
+    return candidates[main]
 
 
 def _find_models(module: ModuleType) -> dict[str, type[Model]]:

@@ -57,7 +57,10 @@ def mutant_of(model: type[Model], name: str) -> type[Model]:
 
 
 def resolve_properties(model: type[Model], names: Iterable[str]) -> tuple[str, ...] | None:
-    """Return the exact names of the requested properties, or None (meaning all) if none is requested."""
+    """Return the exact names of the requested properties, or None (meaning all) if none is requested.
+
+    A former name stays one, so that the result has it too.
+    """
     available = list_properties(model)
     return tuple(_resolve(model, "property", name, available) for name in names) or None
 
@@ -69,8 +72,9 @@ def list_properties(model: type[Model]) -> list[str]:
 
 def _resolve(model: type[Model], kind: str, typed: str, names: Collection[str]) -> str:
     """Return the exact name of a mutant or property. Raises BadParameter with suggestions."""
-    former_names = map_method_names(model) if kind == "property" else None
-    name = resolve_name(typed, names, former_names)
+    renamed = map_method_names(model) if kind == "property" else {}
+    former_names = [former for former, current in renamed.items() if current in names]
+    name = resolve_name(typed, names) or resolve_name(typed, former_names)
     if name is None:
         message = f"{model.__name__} has no {kind} {typed!r}. {suggest(typed, names)}"
         raise click.BadParameter(message, param_hint=f"--{kind}")

@@ -21,6 +21,10 @@ class OptionError(ValueError):
     """An option is out of range, or conflicts with another."""
 
 
+Case = Mapping[str, bool | tuple[str, ...]]
+"""Options by name: each is given (True), is not given (False) or has one of some values."""
+
+
 class Option(NamedTuple):
     """The description of a request's field for the command line."""
 
@@ -39,6 +43,10 @@ class Option(NamedTuple):
     metavar: str | None = None
     """The placeholder for its value in the help. The default depends on the kind."""
     is_repeatable: bool = False
+    no_effect: tuple[Case, ...] = ()
+    """The cases in which it has no effect, such as `{"walks": False}`. The command then prints a warning."""
+    disables: tuple[str, ...] = ()
+    """The options, by name or by section, that have no effect if this one is given."""
 
 
 DEPTH: Final = Option("Limits", "integer", "Maximum search depth, in steps.", minimum=0)

@@ -65,6 +65,8 @@ class Request:
     strict: Annotated[bool, STRICT] = False
     reader_options: Mapping[str, Any] = field(default_factory=dict)
     """The options of `read` that were given."""
+    keeps_acknowledgements: bool = False
+    """Whether `step` gets the results that are declared as acknowledgements; see checked_results.py."""
 
     def __post_init__(self) -> None:
         check_strictness(strict=self.strict, allow_vacuous=self.allow_vacuous)

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from threading import current_thread, main_thread
 from typing import Any, Final
@@ -24,6 +25,7 @@ from dscheck.consistency.caveats.alternative_readings import clear_doubts
 from dscheck.consistency.caveats.clock_resolution import qualify_by_resolution
 from dscheck.consistency.caveats.excuses import excuse_violations
 from dscheck.consistency.caveats.vacuity import build_account
+from dscheck.consistency.checked_results import check_with_needed_results
 from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
@@ -128,16 +130,23 @@ def verify(
         return run(history, request)
 
 
+def _ignore(_: History) -> None:
+    pass
+
+
 @interruptible
 def run(
     source: History | Source | Iterable[Any],
     request: Request,
-    on_read: Callable[[History], None] = lambda _: None,
+    on_read: Callable[[History], None] = _ignore,
 ) -> Verification:
     """Run the stages of `verify`. `on_read` gets the history (out of core, a sample) before its check."""
     clock, paths = Budget(Limits(seconds=request.time)), _list_paths(source)
     if request.is_partitioned:
-        return verify_out_of_core(paths, request, on_read)
+        return check_with_needed_results(
+            lambda one: verify_out_of_core(paths, one, _ignore if one.keeps_acknowledgements else on_read),
+            request,
+        )
     try:
         with (
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
@@ -155,8 +164,8 @@ def run(
         request, form = _load_model(history, request, clock)
     except LimitReached as reached:
         return _build_unchecked(history, request, reached)
-    result = check_in_form(
-        form, lambda all_arguments: _check(history, request, clock, all_arguments=all_arguments)
+    result = check_with_needed_results(
+        lambda one: check_in_form(form, partial(_check, history, one, clock)), request
     )
     return replace(result, seconds=clock.elapsed())
 

@@ -77,7 +77,7 @@ def conforms(
         budget: The steps of all covering runs together. By default it is `steps` times Hypothesis's
             `max_examples`, so 2,000. Runs that cover actions may exceed this default, and runs for
             transitions stop once half of it is used.
-        allow_vacuous: Pass even if no step was taken, or nothing was compared after a step.
+        allow_vacuous: Pass even if no step was taken, or nothing that was compared ever changed.
         strict: Fail also if the account has a warning, or leaves something out.
 
     Raises:

@@ -6,14 +6,17 @@ import os
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from functools import partial
 from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from dscheck._compat.catalogue import translate_name
+from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
+from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.search.request import resolve_model
 from dscheck.common.account import check_strictness
 from dscheck.common.errors import DscheckError
@@ -117,13 +120,15 @@ def follow(
             model raised an exception. The message has the place.
     """
     check_strictness(strict=strict, allow_vacuous=allow_vacuous)
+    reference = model if isinstance(model, str) else ""
     model = resolve_model(model, {}, follow)
     if bool(logs) == (story is not None):
         raise DscheckError("follow needs either a log or a story")
     if story is not None:
         from dscheck.trace_validation.story import find_story  # imported lazily: logs do not need it
 
-        return find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
+        result = find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
+        return _add_former_names(result, type(model), reference, None)
     options = from_arguments(FollowOptions, locals())
     _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
@@ -146,6 +151,7 @@ def follow(
             read_options=read_options._replace(records=declared.records),
             mapping=function,
             properties=_select_properties(model, properties),
+            has_selected_properties=properties is not None,
             hidden=_expand_hidden(model, hidden),
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
             order_by="" if order_by == "none" else order_by,
@@ -155,8 +161,18 @@ def follow(
         )
         groups = _group_logs(logs, sources) if separate else None
         if groups or each:
-            return follow_runs(model, request, budget, groups)
-        return follow_logs(model, request, budget)
+            result = follow_runs(model, request, budget, groups)
+        else:
+            result = follow_logs(model, request, budget)
+    selected = [properties] if isinstance(properties, str) else properties
+    return _add_former_names(result, type(model), reference, selected)
+
+
+def _add_former_names(
+    result: Validation, model: type[Model], reference: str, properties: Collection[str] | None
+) -> Validation:
+    result = replace(result, former_names=find_former_names(model))
+    return report_as_selected(result, model, reference, properties)
 
 
 def _select_mapping(

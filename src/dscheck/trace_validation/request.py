@@ -28,6 +28,7 @@ class FollowOptions:
             "Search for a run with these steps instead of checking a log. Separate the steps with ';', or "
             "with '...' to allow any steps in between.",
             metavar="STEPS",
+            disables=("Logs", "properties", "allow_vacuous", "strict", "max_steps"),
         ),
     ] = None
     properties: Annotated[
@@ -56,7 +57,14 @@ class FollowOptions:
         ),
     ] = None
     max_hidden: Annotated[
-        int, Option("Logs", "integer", "Maximum number of hidden steps between two events.", minimum=0)
+        int,
+        Option(
+            "Logs",
+            "integer",
+            "Maximum number of hidden steps between two events.",
+            minimum=0,
+            no_effect=({"hidden": False, "mapping": False},),
+        ),
     ] = DEFAULT_MAX_HIDDEN
     complete_sends: Annotated[
         bool | None, Option("Logs", "flag", "The log shows every message that is sent.")
@@ -109,7 +117,9 @@ class FollowOptions:
             "Limits", "integer", "Stop as undecided after trying N steps without getting further in the log."
         ),
     ] = DEFAULT_MAX_STEPS
-    depth: Annotated[int | None, DEPTH._replace(help="Maximum length of a story's run.")] = None
+    depth: Annotated[
+        int | None, DEPTH._replace(help="Maximum length of a story's run.", no_effect=({"story": False},))
+    ] = None
     time: Annotated[float | None, TIME] = None
     memory: Annotated[int | None, MEMORY] = None
 
@@ -127,6 +137,12 @@ class Request(FollowOptions):
     read_options: ReadOptions = field(default_factory=ReadOptions)
     mapping: Callable[..., Any] | None = None
     properties: Sequence[str] = ()
+    has_selected_properties: bool = False
+    """Whether the user has chosen `properties`, so that none of them is advisory."""
+    failures: dict[str, bool] = field(default_factory=dict)
+    """Each attempt adds its `Invariants.failures` here."""
+    failed_advisory: Sequence[str] = ()
+    """The advisory properties that have failed in an earlier attempt, and are not among `properties`."""
     hidden: Sequence[str] | None = None
     """None if the user has not said which steps are hidden."""
     complete_sends: bool = False

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.itf import render_itf
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
@@ -50,6 +51,8 @@ class Validation(Outcome):
     headline: str
     model: str
     params: Mapping[str, Any]
+    former_names: dict[str, str] = field(default_factory=dict)
+    """The names that the model and its members had in release 0.2.0, by their current names."""
     logs: tuple[str, ...] = ()
     """The names of the logs; empty for a story."""
     file: str | None = None
@@ -77,6 +80,8 @@ class Validation(Outcome):
     """What the run assumes although the log does not show it, counted by kind, such as `hidden_steps`."""
     coverage: Mapping[str, Mapping[str, bool]] = field(default_factory=dict)
     """For each `step`, `variable`, `message field` and `property`, by name: whether the log tested it."""
+    failed_advisory: tuple[str, ...] = ()
+    """The advisory properties that have failed, and that the verdict does not cover."""
     runs: tuple[Validation, ...] = ()
     """With `each` or `separate`: the result of each run. The place and trace above are those of the worst."""
     run: str | None = None
@@ -96,10 +101,10 @@ class Validation(Outcome):
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/mappings.md describes it."""
-        return {
+        data = {
             **VALIDATION.header(self.verdict, self.account.warnings),
             "sentence": self.headline,
-            "model": {"name": self.model, "params": dict(self.params)},
+            "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
             "logs": list(self.logs),
             "file": self.file,
             "line": self.line,
@@ -117,6 +122,7 @@ class Validation(Outcome):
             "run": self.run,
             "runs": [run.to_json() for run in self.runs],
         }
+        return to_plain_json(data, self.former_names)
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""

@@ -23,6 +23,13 @@ pub struct Transition {
     pub postponed: u32,
 }
 
+impl Transition {
+    /// Returns whether it can read a letter, with some values of the `unknown` propositions.
+    fn allows(&self, letter: u64, unknown: u64) -> bool {
+        (self.required & !letter | self.forbidden & letter) & !unknown == 0
+    }
+}
+
 /// An automaton that accepts the runs that violate a formula. State 0 is the initial one.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Automaton {
@@ -43,7 +50,7 @@ impl Automaton {
     pub fn moves(&self, state: u32, letter: u64) -> Moves {
         let mut moves = Moves { targets: Vec::new(), accepts_repetition: false };
         for transition in &self.transitions[state as usize] {
-            if transition.required & !letter != 0 || transition.forbidden & letter != 0 {
+            if !transition.allows(letter, 0) {
                 continue;
             }
             // A transition that postpones nothing leaves only invariants for the next letter. This letter
@@ -70,11 +77,40 @@ impl Automaton {
     }
 
     /// Returns whether a state accepts every continuation, by a loop without any condition.
-    pub fn is_universal(&self, state: u32) -> bool {
+    fn is_universal(&self, state: u32) -> bool {
         self.transitions[state as usize].iter().any(|transition| {
             (transition.required, transition.forbidden, transition.postponed, transition.target)
                 == (0, 0, 0, state)
         })
+    }
+
+    /// Returns whether a finite path can suffice for acceptance.
+    pub fn has_universal_state(&self) -> bool {
+        (0..self.len() as u32).any(|state| self.is_universal(state))
+    }
+
+    /// Returns whether a finite path suffices for each accepted run, as with the violations of a safety
+    /// formula.
+    pub fn accepts_only_by_prefixes(&self, budget: &Budget) -> Result<bool, StopReason> {
+        let is_recurring = self.find_recurring(budget)?;
+        Ok((0..self.len()).all(|state| !is_recurring[state] || self.is_universal(state as u32)))
+    }
+
+    /// Returns whether a letter leads from a state to a universal one, whatever the values of the `unknown`
+    /// propositions.
+    pub fn accepts_all_after(&self, state: u32, letter: u64, unknown: u64) -> bool {
+        let transitions = self.transitions[state as usize].iter();
+        let fitting = transitions.filter(|one| one.allows(letter, unknown) && self.is_universal(one.target));
+        match fitting.map(|one| (one.required | one.forbidden) & unknown).min_by_key(|open| open.count_ones())
+        {
+            None => false,
+            Some(0) => true,
+            Some(open) => {
+                let proposition = 1 << open.trailing_zeros();
+                let cases = [letter & !proposition, letter | proposition];
+                cases.into_iter().all(|letter| self.accepts_all_after(state, letter, unknown & !proposition))
+            }
+        }
     }
 }
 

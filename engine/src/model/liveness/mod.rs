@@ -4,7 +4,7 @@
 //! * `stuck`: states from which a goal is unreachable;
 //! * `pending`: the states in which a goal is required but not reached yet;
 //! * `fairness`: fair cycles among those states, and a short counterexample;
-//! * `automaton`, `product`: any other temporal formula;
+//! * `automaton`, `product`: any other temporal formula; `prefixes`: the finite paths that violate one;
 //! * `vacuity`: whether a bounded search exercised a property.
 
 mod automaton;
@@ -13,6 +13,7 @@ mod graph;
 #[cfg(test)]
 mod oracle_tests;
 mod pending;
+mod prefixes;
 mod product;
 mod stuck;
 mod vacuity;
@@ -21,6 +22,7 @@ pub use automaton::{Alphabet, Automaton, Transition};
 pub use fairness::{Fairness, Lasso};
 pub use graph::{GOAL, Labels, StateGraph};
 pub use pending::Formula;
+pub use prefixes::{BadPrefix, find_bad_prefix};
 pub use product::{AcceptedRun, Factors, Product};
 pub use stuck::StuckStates;
 pub use vacuity::collect_evidence;
@@ -53,6 +55,19 @@ pub enum Counterexample {
     Stuck(StuckStates),
     Lasso(Lasso),
     Run(AcceptedRun),
+    Prefix(BadPrefix),
+}
+
+/// Checks a formula. A bad prefix is preferred to a lasso. `labelled` is as for `find_bad_prefix`.
+pub fn check_formula(
+    factors: Factors,
+    labelled: u32,
+    budget: &Budget,
+) -> Result<Option<Counterexample>, StopReason> {
+    if let Some(prefix) = find_bad_prefix(factors, labelled, budget)? {
+        return Ok(Some(Counterexample::Prefix(prefix)));
+    }
+    Ok(Product::build(factors, budget)?.find_accepted_run(budget)?.map(Counterexample::Run))
 }
 
 /// Checks one property, given its labels. Returns `None` if it holds. `levels[d]` is the number of states at

@@ -86,11 +86,8 @@ pub struct Product<'a> {
     /// The eventualities that each step postpones.
     postponed: Vec<u32>,
     is_recurring: Vec<bool>,
-    is_universal: Vec<bool>,
     /// The first node at which an accepted fair run can stutter forever.
     stuttering: Option<u32>,
-    /// Whether the automaton accepts every continuation of some path.
-    pub has_bad_prefix: bool,
 }
 
 /// Buffers that the expansions of all nodes share.
@@ -103,12 +100,7 @@ struct Scratch {
 }
 
 impl<'a> Product<'a> {
-    /// Builds the product; with `stops_at_bad_prefix`, only until it has one.
-    pub fn build(
-        factors: Factors<'a>,
-        stops_at_bad_prefix: bool,
-        budget: &Budget,
-    ) -> Result<Product<'a>, StopReason> {
+    pub fn build(factors: Factors<'a>, budget: &Budget) -> Result<Product<'a>, StopReason> {
         let automaton = factors.automaton;
         let mut product = Product {
             factors,
@@ -119,9 +111,7 @@ impl<'a> Product<'a> {
             graph: StateGraph::with_capacity(factors.graph.len(), 0),
             postponed: Vec::new(),
             is_recurring: automaton.find_recurring(budget)?,
-            is_universal: (0..automaton.len() as u32).map(|state| automaton.is_universal(state)).collect(),
             stuttering: None,
-            has_bad_prefix: false,
         };
         product.graph.append(&[0], &[], &[], &[]);
         for state in 0..factors.initial_count {
@@ -129,7 +119,7 @@ impl<'a> Product<'a> {
                 .find_or_add(Node { state, automaton_state: 0, tree: NONE }, product.nodes.len() as u32)?;
         }
         let mut scratch = Scratch::default();
-        while product.graph.len() < product.nodes.len() && !(stops_at_bad_prefix && product.has_bad_prefix) {
+        while product.graph.len() < product.nodes.len() {
             product.level_ends.push(product.nodes.len() as u32);
             for number in product.graph.len()..product.nodes.len() {
                 if number % NODES_PER_CHECK == 0 {
@@ -162,7 +152,6 @@ impl<'a> Product<'a> {
                 moves = cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
             }
             for &(to, postponed) in &moves.targets {
-                self.has_bad_prefix |= self.is_universal[to as usize];
                 let target =
                     self.find_or_add(Node { state: graph.target(step), automaton_state: to, tree }, number)?;
                 if is_recurring && self.is_recurring[to as usize] {

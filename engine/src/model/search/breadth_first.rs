@@ -98,9 +98,9 @@ impl BreadthFirst {
             outcome = Err(SearchError::Failure(error));
         }
         let has_finding = self.levels.finding.is_some();
-        if !has_finding
-            && !matches!(outcome, Err(SearchError::Stop(Termination::States) | SearchError::Failure(_)))
-        {
+        let is_within_window =
+            matches!(outcome, Err(SearchError::Stop(Termination::States) | SearchError::Failure(_)));
+        if !has_finding && (self.is_paused || !is_within_window) {
             self.levels.write_checkpoint(session);
         }
         let stop = match outcome {

@@ -107,7 +107,11 @@ impl StateBackend for LocalBackend {
     }
 
     fn load_into_memory(&self, session: &mut Session) -> Result<(), SearchError> {
-        if !session.has_room_for(session.space.store.roots().archived()) {
+        let archived = session.space.store.roots().archived();
+        if archived == 0 {
+            return Ok(()); // a paused search keeps its archive, to spill later
+        }
+        if !session.has_room_for(archived) {
             return Err(StopReason::Memory.into());
         }
         Ok(session.space.store.roots_mut().load_into_memory()?)

@@ -8,7 +8,7 @@
 //! * `walks`: random simulation;
 //! * `journal`: checkpoints;
 //! * `violations`, `refinement`: checks of states, of steps, and against an abstract model;
-//! * `transitions`: the state graph of a finished search, for liveness checking;
+//! * `transitions`: the state graph of a search, for liveness checking;
 //! * `space`: the rules and the visited states; `report`: the result.
 
 mod block;

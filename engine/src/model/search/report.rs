@@ -178,7 +178,8 @@ fn add_elementwise(sums: &mut Vec<u64>, counts: &[u64]) {
 pub struct LivenessViolation {
     /// The position of the property among the liveness properties.
     pub property: usize,
-    /// The number of steps before the cycle. `None` if the goal is unreachable from the last state.
+    /// The number of steps before the cycle. `None` for a bad prefix, or if the goal is unreachable from the
+    /// last state.
     pub stem: Option<usize>,
 }
 

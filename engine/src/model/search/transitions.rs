@@ -1,5 +1,4 @@
-//! Builds the state graph of a finished search. The search stores no edges, so they are recomputed from the
-//! rules.
+//! Builds the state graph of a search. The search stores no edges, so they are recomputed from the rules.
 
 use std::ops::Range;
 
@@ -19,10 +18,11 @@ use crate::util::memory::can_map;
 const BLOCKS_PER_MERGE: usize = 64;
 
 /// Returns the graph of the stored states, and the labels of each tree in `label_trees`. The first `expanded`
-/// states have all their successors stored; `steps` estimates the number of edges.
+/// states have all their successors stored, and only the first `checked` get labels. `steps` estimates the
+/// number of edges.
 pub fn build_state_graph(
     session: &mut Session,
-    expanded: u32,
+    (expanded, checked): (u32, u32),
     steps: usize,
     label_trees: &[u32],
 ) -> Result<(StateGraph, Vec<Labels>), SearchError> {
@@ -41,7 +41,7 @@ pub fn build_state_graph(
         let end = states.min(start.saturating_add(BLOCKS_PER_MERGE as u32 * BLOCK_STATES));
         let starts = (start..end).step_by(BLOCK_STATES as usize);
         let mut blocks: Vec<GraphBlock> = starts
-            .map(|from| GraphBlock::new(from..end.min(from + BLOCK_STATES), expanded, label_trees))
+            .map(|from| GraphBlock::new(from..end.min(from + BLOCK_STATES), expanded, checked, label_trees))
             .collect();
         session.run_to_completion(&mut blocks)?;
         for block in blocks {
@@ -64,6 +64,7 @@ struct GraphBlock<'a> {
     /// The first unfinished state.
     next: u32,
     expanded: u32,
+    checked: u32,
     label_trees: &'a [u32],
     degrees: Vec<u32>,
     targets: Vec<u32>,
@@ -79,11 +80,12 @@ struct GraphBlock<'a> {
 }
 
 impl GraphBlock<'_> {
-    fn new(range: Range<u32>, expanded: u32, label_trees: &[u32]) -> GraphBlock<'_> {
+    fn new(range: Range<u32>, expanded: u32, checked: u32, label_trees: &[u32]) -> GraphBlock<'_> {
         GraphBlock {
             next: range.start,
             range,
             expanded,
+            checked,
             label_trees,
             degrees: Vec::new(),
             targets: Vec::new(),
@@ -98,6 +100,13 @@ impl GraphBlock<'_> {
 
     /// Adds the current state. Returns false, and keeps nothing of the state, if there are queries.
     fn add(&mut self, context: &Context, expander: &mut Expander, index: u32) -> bool {
+        if index >= self.checked {
+            self.unexpanded.push(index);
+            self.degrees.push(0);
+            self.labels.extend(self.label_trees.iter().map(|_| 0));
+            return true;
+        }
+        expander.move_to(context.snapshot, index);
         let mut misses = Vec::new();
         expander.refresh_properties(context.snapshot, &mut misses);
         let is_unexpanded = index >= self.expanded
@@ -172,7 +181,6 @@ impl Task for GraphBlock<'_> {
 
     fn advance(&mut self, context: &Context, expander: &mut Expander) {
         while self.next < self.range.end && !context.should_stop(self.next) {
-            expander.move_to(context.snapshot, self.next);
             if !self.add(context, expander, self.next) {
                 break;
             }
@@ -197,6 +205,6 @@ impl Task for GraphBlock<'_> {
     }
 
     fn restart(&mut self) {
-        *self = GraphBlock::new(self.range.clone(), self.expanded, self.label_trees);
+        *self = GraphBlock::new(self.range.clone(), self.expanded, self.checked, self.label_trees);
     }
 }

@@ -9,6 +9,7 @@ from os import PathLike
 from time import monotonic
 from typing import Annotated, Any
 
+from dscheck._compat.catalogue import translate_names
 from dscheck.checker.mutation.outcome import Mutant, Mutation
 from dscheck.checker.mutation.parallel import Results, check_locally, check_on_cluster
 from dscheck.checker.mutation.report import MutationReport
@@ -142,10 +143,10 @@ def mutate(
         DscheckError: the model is invalid or has no source, or the cluster cannot be used.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    properties = None if properties is None else tuple(properties)
-    options = from_arguments(MutationRequest, locals()).search_options
+    request = from_arguments(MutationRequest, locals())
     start = monotonic()
     instance = resolve_model(model, params, mutate)
+    options = request.search_options | {"properties": translate_names(type(instance), properties)}
     build_request(type(instance), options)  # refuses conflicting options before a cluster starts
     if cluster is not None:
         require_importable(type(instance))

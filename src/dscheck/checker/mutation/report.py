@@ -8,6 +8,7 @@ from math import inf
 from pathlib import Path
 from typing import Any, Final, get_args
 
+from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.mutation import page
 from dscheck.checker.mutation.outcome import Mutant, Status
 from dscheck.checker.mutation.source import MARKER
@@ -194,7 +195,7 @@ class MutationReport(Outcome):
 
     def to_json(self) -> dict[str, Any]:
         """Return the report as JSON-compatible data, as described in docs/reference/mutation-json.md."""
-        return {
+        data = {
             **MUTATION.header(self.verdict, self.account.warnings),
             "model": {**asdict(self.original.origin), "params": dict(self.original.params)},
             "sentence": self.sentence(),
@@ -210,3 +211,4 @@ class MutationReport(Outcome):
             "ranking": [self.mutants.index(mutant) for mutant in self.ranking],
             "seconds": round(self.seconds, 3),
         }
+        return to_plain_json(data, self.original.origin.former_names)

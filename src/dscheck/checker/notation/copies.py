@@ -2,28 +2,44 @@
 
 A snapshot keeps the values that the node's variables had. It compares equal to the node. A state can only
 refer to the node itself, so a snapshot that is stored in a variable or a message is replaced by its node.
+
+Up to release 0.2.0, a copy was the node itself, and read no variable. To resume a checkpoint of that time,
+copies are *live*: they read the node's current values, and a run fails if a snapshot might have had others.
 """
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from copy import deepcopy
 from functools import cache, partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from dscheck.checker.notation.introspection import NodeCopy, Ranked, rebuild
-from dscheck.checker.notation.run import Collection, Place, current_run
+from dscheck.checker.notation.run import Collection, Place, Run, current_run, require_run
+from dscheck.common.errors import ModelError
 from dscheck.common.user_frames import is_user_code
 
+if TYPE_CHECKING:
+    from dscheck.checker.notation.variables import Variable
 
-def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> Any:
+uses_live_copies: ContextVar[bool] = ContextVar("copies of nodes are live", default=False)
+
+
+class CopyMismatch(ModelError):  # noqa: N818 - the model is not wrong
+    """A checkpoint from before snapshots existed does not fit the kind of copies that is in use."""
+
+
+def copy_node(node: Any, variables: Mapping[str, Variable], *, is_deep: bool) -> Any:
     """Implement `Node.__copy__` and `Node.__deepcopy__`. It counts frames, so only they may call it."""
     run = current_run()
     if run is None or node.layout.model.in_setup or not _is_requested_by_model():
         return node
     run.note_copy()
     original = node._original if isinstance(node, NodeCopy) else node
+    if uses_live_copies.get():
+        return _make_live_copy(original, variables, run)
     node_class: type = type(original)
     copied: Any = object.__new__(_copy_class(node_class))
     attributes = vars(copied)
@@ -32,6 +48,37 @@ def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> A
         attributes[name] = deepcopy(getattr(node, name)) if is_deep else getattr(node, name)
     attributes["_plain_writers"] = {name: partial(attributes.__setitem__, name) for name in variables}
     return copied
+
+
+def _make_live_copy(node: Any, variables: Mapping[str, Variable], copying_run: Run) -> Any:
+    """Return a copy that forwards to its node, and notes in the run which variables must not change."""
+
+    def read(name: str, _: object) -> Any:
+        run = require_run(name)
+        if run is not copying_run:  # it comes from `before(...)`
+            run.has_stale_copy = True
+        elif variables[name].holds_value:
+            run.has_stale_copy |= run.has_changed(node, name)
+        else:  # a container may be changed and read later
+            run.shared_containers |= {(node, name)}
+        return getattr(node, name)
+
+    def write(name: str, value: Any) -> None:
+        require_run(name).has_stale_copy = True
+        setattr(node, name, value)
+
+    node_class: type = type(node)
+    members = {name: property(partial(read, name)) for name in variables}
+    copied: Any = object.__new__(type(node_class)(node_class.__name__, (_copy_class(node_class),), members))
+    writers = {name: partial(write, name) for name in variables}
+    vars(copied).update(vars(node), _original=node, _plain_writers=writers)
+    return copied
+
+
+def check_live_copies(run: Run) -> None:
+    """Raise CopyMismatch if a finished run might have read other values from snapshots."""
+    if run.has_stale_copy or any(run.has_changed(node, name) for node, name in run.shared_containers):
+        raise CopyMismatch("a copy of a node differs from the node")
 
 
 def _is_requested_by_model() -> bool:

@@ -128,6 +128,14 @@ class Run(ABC):
     stored_copies: frozenset[str] = frozenset()
     """The names of the variables and message classes in which the method has stored a copy of a node."""
 
+    has_stale_copy = False
+    shared_containers: frozenset[tuple[Node, str]] = frozenset()
+    """What the method has done with live copies; see copies.py."""
+
+    def has_changed(self, owner: Node, name: str) -> bool:
+        """Return whether the run has changed a variable, or a part of it. Only a tracked run knows."""
+        return False
+
     def note_copy(self) -> None:
         """Prepare for copies of nodes, which must not get into the state."""
         self.has_copies = True

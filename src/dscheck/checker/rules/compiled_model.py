@@ -10,6 +10,7 @@ from traceback import format_exception_only
 from typing import TYPE_CHECKING, cast
 
 from dscheck._engine import Contradiction, Rules
+from dscheck.checker.notation.copies import check_live_copies
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.values import key, order
@@ -180,6 +181,7 @@ class CompiledModel(ABC):
         if run.has_copies:
             self.has_copies = True
             self.stored_copies |= run.stored_copies
+            check_live_copies(run)
         if isinstance(run, RefinementRun):
             self.claim_places(tree, run.abstract.touched())
         elif leaf >= 0:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import IO, TYPE_CHECKING, Any, Final
 
 from dscheck._compat.catalogue import list_class_names, translate_name
 from dscheck._engine import ModelChanged
+from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
@@ -26,6 +28,8 @@ if TYPE_CHECKING:
 
 SCHEMA: Final = CHECKPOINT.schema
 _ENCODING: Final = 2
+_RESTARTED: Final = "restarted"
+"""The subfolder of the search that replaces one whose states may be wrong."""
 _MANIFEST_SHAPE: Final = {
     "search": dict,
     "revision?": (int, None),
@@ -73,15 +77,20 @@ class Checkpoint:
 
     def __init__(self, folder: Path, interval: float, model: Model, request: Request) -> None:
         """Create the checkpoint, or read it. An existing one is not changed before the engine accepts it."""
-        self.folder, self._interval = folder, interval
+        self.folder, self._interval, self._request = folder, interval, request
+        self._open(folder / _RESTARTED if (folder / _RESTARTED / "search.json").exists() else folder, model)
+
+    def _open(self, folder: Path, model: Model) -> None:
         self._file, self._journal = folder / "search.json", folder / "journal"
+        self.has_live_copies = False
+        """Whether the search must treat copies of nodes as release 0.2.0 did."""
         if self._journal.exists() and not self._file.exists():
             raise CheckpointError(
                 f"{self._journal} is not from a checkpoint and would be overwritten: choose another folder"
             )
         stored = read_checkpoint_file(self._file, CHECKPOINT, _MANIFEST_SHAPE)
         self._manifest = stored or {
-            "search": {"dscheck": version(), **_describe_search(model, request)},
+            "search": {"dscheck": version(), **_describe_search(model, self._request)},
             "revision": find_revision(type(model)),
             "encoding": _ENCODING,
         }
@@ -89,7 +98,7 @@ class Checkpoint:
         self.model = self._restore_revision(model)
         """The model, in the revision with which the search began."""
         self.has_former_revision = self.model is not model
-        for name, value in _describe_search(self.model, request).items():
+        for name, value in _describe_search(self.model, self._request).items():
             if (before := self._manifest["search"].get(name)) != value:
                 raise self._report_other_search(f"{name} {before} instead of {value}")
         if stored is None:
@@ -165,13 +174,10 @@ class Checkpoint:
 
         def report(event: dict[str, Any]) -> None:
             if "journal_error" in event:
-                import logging  # rarely needed; without a configured handler it prints to stderr
-
-                logging.getLogger("dscheck").warning(
-                    "warning: cannot write the checkpoint in %s: %s. The search continues, but its progress "
-                    "is no longer saved; to save it, stop the search, free some space and resume",
-                    escape_unprintable(str(self.folder)),
-                    event["journal_error"],
+                _log_warning(
+                    f"cannot write the checkpoint in {self.folder}: {event['journal_error']}. The search "
+                    "continues, but its progress is no longer saved; to save it, stop the search, free some "
+                    "space and resume"
                 )
             elif progress is not None:
                 progress(event)
@@ -187,6 +193,21 @@ class Checkpoint:
     def predates_node_copies(self) -> bool:
         """Whether the search began with release 0.2.0 or earlier, whose manifests name no revision."""
         return "revision" not in self._manifest
+
+    def resolve_copy_mismatch(self) -> None:
+        """Prepare the next attempt after a CopyMismatch: with live copies, and then as a new search."""
+        if not self.has_live_copies:
+            self.has_live_copies = True
+            return
+        folder = self.folder / _RESTARTED
+        with wrap_write_errors(folder):
+            folder.mkdir(exist_ok=True)
+        self._open(folder, self.model)
+        _log_warning(
+            f"the states in {self.folder} may be wrong: {type(self.model).__name__} uses copies of nodes, "
+            "and this search began with a release in which `copy` and `deepcopy` returned the node itself. "
+            f"Its files are kept, and the search starts again in {folder}"
+        )
 
     @property
     def engine_options(self) -> dict[str, Any]:
@@ -206,12 +227,9 @@ def storage_options(
         if checkpoint is not None:
             checkpoint.upgrade()
     except ModelChanged as error:
-        if checkpoint is not None and checkpoint.predates_node_copies and system.has_copies:
-            raise OutdatedCheckpointError(
-                f"{type(system.model).__name__} copies nodes, and this search began with a release in which "
-                "`copy` and `deepcopy` returned the node itself, so its states may be wrong; start a new "
-                "search in another folder"
-            ) from None
+        has_copies = system.has_copies or (system.spec is not None and system.spec.has_copies)
+        if checkpoint is not None and checkpoint.predates_node_copies and has_copies:
+            raise CopyMismatch(_describe_change(error, system)) from None
         raise OutdatedCheckpointError(
             f"{type(system.model).__name__} has changed since this search began: "
             f"{_describe_change(error, system)}; start a new search in another folder"
@@ -283,14 +301,10 @@ def _describe_search(model: Model, request: Request) -> dict[str, Any]:
 
 def _acquire_lock(file: Path) -> IO[str]:
     """Open the file, and lock it exclusively until it is closed."""
-    try:
-        import fcntl
-    except ImportError:  # Windows has no such locks
-        return file.open("a")
     while True:
         lock = file.open("a")
         try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            _lock_exclusively(lock)
         except OSError:
             lock.close()
             raise CheckpointError(
@@ -300,3 +314,21 @@ def _acquire_lock(file: Path) -> IO[str]:
             if os.path.samestat(os.fstat(lock.fileno()), file.stat()):
                 return lock
         lock.close()  # its last holder removed the file after it was opened here
+
+
+def _lock_exclusively(file: IO[str]) -> None:
+    """Raise OSError if the file is locked already."""
+    if sys.platform == "win32":
+        import msvcrt
+
+        msvcrt.locking(file.fileno(), msvcrt.LK_NBLCK, 1)
+    else:
+        import fcntl
+
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+def _log_warning(text: str) -> None:
+    import logging  # rarely needed; without a configured handler it prints to stderr
+
+    logging.getLogger("dscheck").warning("warning: %s", escape_unprintable(text))

@@ -53,6 +53,10 @@ AUDIT_SAMPLE_SIZE: Final = 200
 """Footprints that `audit="sample"` runs again. This takes a few milliseconds."""
 AUDIT_TIME_SHARE: Final = 0.03
 """The share of a time limit that is reserved, so that a search that times out is still audited."""
+FIRST_PREFIX_CHECK: Final = 1_024
+"""The number of states at which a search first pauses to look for a finite path that violates a formula."""
+_PREFIX_CHECK_GROWTH: Final = 4
+"""The factor by which the states grow until the next pause. So all pauses cost about as much as the last."""
 _MIN_SECONDS: Final = 0.001
 """The time limit of a search that starts after the time is up. A limit must be positive."""
 
@@ -100,6 +104,10 @@ class Exploration:
         self._discarded_calls = 0
         self._quotient: Quotient | None = None
         self._view_doubt: Doubt | None = None
+        self._refutable_formulas: list[int] = []
+        self._safety_formulas: tuple[str, ...] = ()
+        self._prefix_result: LivenessResult | None = None
+        """The result of the check for bad prefixes, if that has ended the search."""
         self._identity_warnings: list[str] = []
         self.needs_tracked_runs = False
         """Whether the result is void, because a method that ran directly may depend on object identity."""
@@ -165,6 +173,7 @@ class Exploration:
             slowest = format_slowest(self._costs, in_python) if is_mostly_python(in_python, seconds) else ""
             progress(Counters({**counters, "python_calls": self._python_calls, "seconds": seconds}, slowest))
 
+        on_progress = report_progress if progress else None
         report, liveness, stop = None, None, ""
         audited = _Audit(0, is_complete=False)
         try:
@@ -172,9 +181,9 @@ class Exploration:
                 self._budget.watchdog = enforced.watchdog
                 self._reset_system()
                 if self._model.declared(TEMPORAL):
-                    from dscheck.checker.search.temporal.formulas import check_formula_sizes
+                    from dscheck.checker.search.temporal.formulas import classify_formulas
 
-                    check_formula_sizes(self._system)
+                    self._refutable_formulas, self._safety_formulas = classify_formulas(self._system)
                 self._reduction = SymmetryReduction(self._system, self._request)
                 self._reduction.can_pause = self._checkpoint is None and self._pool is None
                 if self._checkpoint is not None and self._checkpoint.symmetry_classes is not None:
@@ -182,12 +191,12 @@ class Exploration:
                 while report is None:
                     with self._reduction.fall_back_on_error():
                         self._prepare()
-                        report = self._run_engine(report_progress if progress else None)
+                        report = self._run_engine(on_progress)
                         report = self._reduction.accept_or_refine(self._system, self._search, report)
                     if report is None and self._checkpoint is not None:
                         self._checkpoint.restart(self._reduction.saved_form)
                 if report.finding is None:
-                    liveness = self._check_liveness(report, report_progress if progress else None)
+                    liveness = self._prefix_result or self._check_liveness(report, on_progress)
                     self._audit_view(report, liveness)
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
                 audited = self._audit(report)
@@ -247,19 +256,50 @@ class Exploration:
             return cast("WalkSystem", self._system).walk(
                 self._search, request, first, seconds, self._pool, progress
             )
+        if self._refutable_formulas:
+            return self._search_with_prefix_checks(progress)
         threshold, can_pause = self._reduction.state_threshold, self._reduction.can_pause
+        return self._search_breadth_first(
+            progress,
+            states=request.states or (None if can_pause else threshold),
+            pause_states=threshold if can_pause else None,
+            pool=None if threshold else self._pool,  # a small search needs no cluster
+        )
+
+    def _search_breadth_first(
+        self, progress: Callable[[dict[str, int]], None] | None, **options: Any
+    ) -> Report:
+        assert self._search is not None
+        request = self._request
         with storage_options(self._checkpoint, request.disk, self._system) as storage_arguments:
             return self._search.breadth_first(
                 depth=request.depth,
-                states=request.states or (None if can_pause else threshold),
-                pause_states=threshold if can_pause else None,
-                seconds=seconds,
+                seconds=self._engine_budget.seconds_left,
                 memory=request.memory,
                 deadlock=request.deadlock,
-                pool=None if threshold else self._pool,  # a small search needs no cluster
                 progress=self._checkpoint.wrap_progress(progress) if self._checkpoint else progress,
                 **storage_arguments,
+                **options,
             )
+
+    def _search_with_prefix_checks(self, progress: Callable[[dict[str, int]], None] | None) -> Report:
+        """Search, and look for bad prefixes from time to time, since the states may never end."""
+        from dscheck.checker.search.temporal.liveness import check_prefixes
+
+        assert self._search is not None
+        request, pause_states = self._request, FIRST_PREFIX_CHECK
+        while True:
+            report = self._search_breadth_first(
+                progress, states=request.states, pause_states=pause_states, pool=self._pool
+            )
+            if report.stop == "states":
+                seconds, trees = self._engine_budget.seconds_left, self._refutable_formulas
+                self._prefix_result = check_prefixes(
+                    self._system, self._search, trees, seconds=seconds, memory=request.memory
+                )
+            if self._prefix_result is not None or report.stop != "states" or not report.is_paused:
+                return report
+            pause_states = _PREFIX_CHECK_GROWTH * sum(report.stored)
 
     def _check_liveness(
         self, report: Report | SymbolicReport, progress: Callable[[dict[str, int]], None] | None
@@ -289,7 +329,9 @@ class Exploration:
             )
         if liveness.stop == "exhausted" and report.stop == "depth":
             reason = f"a counterexample may be longer than depth {report.depth}"
-            liveness = replace(liveness, untested=dict.fromkeys(names, reason), vacuous={})
+            decided = [name for name in self._safety_formulas if name not in liveness.vacuous]
+            untested = {name: reason for name in names if name not in decided}
+            liveness = replace(liveness, untested=untested, vacuous={})
         return replace(liveness, stop=report.stop) if liveness.stop == "exhausted" else liveness
 
     def _audit_view(self, report: Report | SymbolicReport, liveness: LivenessResult | None) -> None:
@@ -301,10 +343,11 @@ class Exploration:
             reason = f"{liveness.unconfirmed} has a counterexample under {name} that the model cannot replay"
             self._view_doubt = Doubt(reason, "add what the steps and properties depend on to the view")
         elif report.stop in ("exhausted", "depth"):
-            from dscheck.checker.search.reduction.view import ViewAudit
+            from dscheck.checker.search.reduction.view_audit import ViewAudit
 
-            audit = ViewAudit(self._system, self._search, self._quotient)
-            self._view_doubt = audit.find_doubt(self._request, self._budget)
+            assert isinstance(report, Report)
+            audit = ViewAudit(self._system, self._search, self._quotient, self._request, self._budget)
+            self._view_doubt = audit.find_doubt(report)
 
     def _audit(self, report: Report | SymbolicReport) -> _Audit:
         """Run footprints again, to detect a model that depends on more than its state."""
@@ -381,6 +424,7 @@ class Exploration:
             goals=goals,
             vacuous=find_vacuous(system, properties, report.ended if request.deadlock else None, liveness),
             growing=self._find_growing(report) if is_incomplete else (),
+            safety_formulas=self._safety_formulas,
             unchecked_liveness=unchecked,
             undecided={} if liveness is None else liveness.untested,
             stuck=0 if liveness is None else liveness.stuck,
@@ -506,7 +550,7 @@ def _depends_on_liveness(model: Model, result: Result) -> bool:
     """
     if not (open_names := result.undecided_by_depth):
         return False
-    vacuous = dict(result.vacuous)
-    has_safety = any(one.kind in SAFETY and one.name not in vacuous for one in result.properties)
+    safety = {*result.safety_formulas, *(one.name for one in result.properties if one.kind in SAFETY)}
+    has_safety = bool(safety.difference(dict(result.vacuous), open_names))
     is_requested = result.request.selected is not None or model.breaks in open_names
     return is_requested or not (has_safety or result.request.deadlock)

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat import aliases
+from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.properties import TEMPORAL
@@ -79,6 +80,7 @@ def explore(
     walks: int | None = None,
     length: int = 100,
     seed: int = 0,
+    accept_walks: bool = False,
     audit: Audit = "sample",
     deadlock: bool | None = None,
     properties: Collection[str] | None = None,
@@ -115,6 +117,8 @@ def explore(
             pass a number that is out of reach, such as ``10**15``.
         length: the maximum number of steps of a random walk.
         seed: the random seed of the walks and of the audit's sample.
+        accept_walks: make the result true, with the exit code 0, if the walks end without a violation. Its
+            verdict stays undecided.
         audit: how many recorded runs of the model's methods to repeat, to detect hidden state.
         deadlock: report a state without an enabled action, unless @ends allows it. Default: only for a
             model that has @ends, or a mutant with breaks="deadlock".
@@ -255,7 +259,11 @@ class _Search:
                 exploration = Exploration(
                     model, current, budget, self._threads, checkpoint, self._pool, earlier_walks
                 )
-                result = exploration.run(progress)
+                result = _run_with_fitting_copies(exploration, checkpoint, progress)
+                if result is None:
+                    assert checkpoint is not None
+                    failed = checkpoint.failed_properties
+                    continue
                 if exploration.needs_tracked_runs:
                     request = replace(request, direct="off")
                 elif (name := find_failed(model, request, result.finding)) is not None:
@@ -268,7 +276,7 @@ class _Search:
                     gc.collect()
                     gc.collect()
                 else:
-                    return result
+                    return replace(result, failed_advisory=tuple(failed))
                 if checkpoint is not None:
                     checkpoint.restart_without(failed)
 
@@ -278,3 +286,19 @@ class _Search:
         return open_checkpoint(
             Path(self._options.checkpoint), self._options.checkpoint_interval, model, request
         )
+
+
+def _run_with_fitting_copies(
+    exploration: Exploration, checkpoint: Checkpoint | None, progress: Progress | None
+) -> Result | None:
+    """Run a search with the kind of copies of nodes that its checkpoint needs. None means to try again."""
+    if checkpoint is None:
+        return exploration.run(progress)
+    token = uses_live_copies.set(checkpoint.has_live_copies)
+    try:
+        return exploration.run(progress)
+    except CopyMismatch:
+        checkpoint.resolve_copy_mismatch()
+        return None
+    finally:
+        uses_live_copies.reset(token)

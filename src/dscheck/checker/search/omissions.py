@@ -1,4 +1,4 @@
-"""Properties that a search leaves out, so that additions to a catalogue model do not break its users.
+"""Properties that a check leaves out, so that additions to a catalogue model do not break its users.
 
 A property that a catalogue model has gained is left out if it raises on a user's subclass, or if it would
 prevent `--symmetry on`. If it is advisory, it is also left out when a subclass violates it. A property that
@@ -25,6 +25,19 @@ if TYPE_CHECKING:
 FAILED_ADVISORY: Final = "advisory, and false for this subclass"
 
 
+def may_fail(model: Model, name: str, *, has_raised: bool) -> bool:
+    """Return whether a check goes on without a property that has failed, unless the user has selected it."""
+    if is_in_catalogue(type(model)):
+        return False
+    list_names = list_new_properties if has_raised else list_advisory_properties
+    return name in list_names(type(model))
+
+
+def format_exceptions(names: Collection[str]) -> str:
+    """Return the end of a headline that names the advisory properties that have failed."""
+    return f", apart from {', '.join(names)}" if names else ""
+
+
 def list_advisory(model: Model, request: Request) -> list[str]:
     """Return the properties whose failure is no violation. A selected property always counts."""
     return list_advisory_properties(type(model)) if request.selected is None else []
@@ -32,11 +45,10 @@ def list_advisory(model: Model, request: Request) -> list[str]:
 
 def find_failed(model: Model, request: Request, finding: Finding | None) -> str | None:
     """Return the advisory property that a subclass violates, or the new one that raises on it."""
-    if finding is None or request.selected is not None or is_in_catalogue(type(model)):
+    if finding is None or request.selected is not None:
         return None
-    list_names = list_new_properties if finding.kind == "fault" else list_advisory_properties
     name = finding.name.partition("(")[0]  # an exception has the label of the instance
-    return name if name in list_names(type(model)) else None
+    return name if may_fail(model, name, has_raised=finding.kind == "fault") else None
 
 
 def omit_properties(model: Model, request: Request, failed: Collection[str]) -> Request:

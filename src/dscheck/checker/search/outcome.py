@@ -9,6 +9,8 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from dscheck._compat import aliases
+from dscheck._compat.reported_names import list_former_names
+from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.account import Account
 from dscheck.common.outcome import Outcome
@@ -36,15 +38,21 @@ class Origin:
     file: str | None
     revision: int | None = None
     """The revision of the catalogue model that it is or inherits from."""
+    former_names: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The names that it, its steps, properties and messages had in release 0.2.0, by their current names."""
 
 
 def find_origin(model: type[Model]) -> Origin:
     """Return the name, module and source file of a model class."""
     try:
         file = inspect.getsourcefile(model)
-    except TypeError:  # defined at a prompt
+    except (TypeError, OSError):  # defined at a prompt or in a notebook
         file = None
-    return Origin(model.__qualname__, model.__module__, file, find_revision(model))
+    return Origin(model.__qualname__, model.__module__, file, find_revision(model), find_former_names(model))
+
+
+def find_former_names(model: type[Model]) -> dict[str, str]:
+    return list_former_names(model, {method.name for method in declared_in(model)})
 
 
 @aliases.attributes({"shown": "evidence", "numbers": "summary_rows", "facts": "summary_lines"})
@@ -73,6 +81,8 @@ class ModelOutcome(Outcome):
     """The coverage, omissions and assumptions behind the verdict."""
     mistakes: tuple[str, ...] = ()
     """Warnings about probable mistakes in the model, such as a comparison with a misspelt value."""
+    failed_advisory: tuple[str, ...] = ()
+    """The advisory properties that have failed, and that the verdict does not cover."""
     revision_note: str = ""
     """A warning about the revision of the catalogue model, if another one may give another verdict."""
 
@@ -157,6 +167,7 @@ class ModelOutcome(Outcome):
         """Return the JSON fields that all outcomes start with."""
         return {
             **format.header(self.verdict, self.warnings),
+            "exit_code": self.exit_code,
             "model": {**asdict(self.origin), "params": dict(self.params)},
             "request": asdict(self.request),
             "sentence": self.sentence(),

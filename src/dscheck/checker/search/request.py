@@ -10,6 +10,7 @@ from os import PathLike
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, cast
 
 from dscheck._compat.catalogue import translate_names
+from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.catalogue import model_class
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.model import Model
@@ -75,6 +76,8 @@ LAYERS: Final = Option(
 )
 SYMMETRY: Final = Option("Engines", "choice", "Symmetry reduction over interchangeable nodes.")
 DISK: Final = Option("Limits", "folder", "Spill states to DIR when memory runs out.")
+_NO_WALKS: Final = {"walks": False}
+_SYMBOLIC: Final = {"engine": ("symbolic",)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,8 +98,28 @@ class Request:
             metavar="[N]",
         ),
     ] = None
-    length: Annotated[int, Option("Random walks", "integer", "Maximum steps per walk.")] = 100
-    seed: Annotated[int, Option("Random walks", "integer", "Random seed.", minimum=0)] = 0
+    length: Annotated[
+        int, Option("Random walks", "integer", "Maximum steps per walk.", no_effect=(_NO_WALKS,))
+    ] = 100
+    seed: Annotated[
+        int,
+        Option(
+            "Random walks",
+            "integer",
+            "Random seed of the walks, and of the audit's sample.",
+            minimum=0,
+            no_effect=({"audit": ("none",), **_NO_WALKS},),
+        ),
+    ] = 0
+    accept_walks: Annotated[
+        bool,
+        Option(
+            "Random walks",
+            "flag",
+            "Exit with 0 if the walks end without a violation. The verdict stays undecided.",
+            no_effect=(_NO_WALKS,),
+        ),
+    ] = False
     audit: Annotated[Audit, AUDIT] = "sample"
     deadlock: Annotated[bool, DEADLOCK] = False
     properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
@@ -116,6 +139,7 @@ class Request:
             "choice",
             "Run the model's methods in every state instead of caching their results by the values that they "
             "read (footprints); auto does so where the cache rarely hits.",
+            no_effect=(_SYMBOLIC,),
         ),
     ] = "auto"
     disk: Annotated[str | None, DISK] = None
@@ -171,7 +195,9 @@ class Request:
 class RunOptions:
     """The options of `explore` that do not change the result: where the search runs, and what it saves."""
 
-    workers: Annotated[int | None, WORKERS._replace(help="Worker threads.  [default: all cores]")] = None
+    workers: Annotated[
+        int | None, WORKERS._replace(help="Worker threads.  [default: all cores]", no_effect=(_SYMBOLIC,))
+    ] = None
     checkpoint: Annotated[
         str | PathLike[str] | None,
         Option("Long searches", "folder", "Save the search in DIR, for `dscheck resume DIR`."),
@@ -179,7 +205,11 @@ class RunOptions:
     checkpoint_interval: Annotated[
         float,
         Option(
-            "Long searches", "duration", "Time between checkpoints.", ("--checkpoint-interval", "--every")
+            "Long searches",
+            "duration",
+            "Time between checkpoints.",
+            ("--checkpoint-interval", "--every"),
+            no_effect=({"checkpoint": False},),
         ),
     ] = DEFAULT_INTERVAL_SECONDS
     cluster: Annotated[str | Cluster | None, CLUSTER._replace(section="Long searches")] = None
@@ -258,7 +288,8 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
     A keyword that is both an option and a parameter goes to the model, so that a new option never breaks an
     existing call. For the `reserved` options, which the function has always had, it is a TypeError.
 
-    The function receives the class and its parameters as a `DeferredModel`.
+    The function receives the class and its parameters as a `DeferredModel`. Its result gets the former names
+    by which the caller has selected the model or its properties.
     """
 
     def decorate(function: _Function) -> _Function:
@@ -269,7 +300,8 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
             model = args[0] if args else None
             cls = model_class(model) if isinstance(model, str) else model
             if not (isinstance(cls, type) and issubclass(cls, Model)):
-                return function(*args, **named)
+                cls = model.cls if isinstance(model, DeferredModel) else type(model)
+                return report_as_selected(function(*args, **named), cls, "", named.get("properties"))
             declared = parameters_of(cls)
             options = {*signature(function).parameters, *getattr(function, "keyword_aliases", ())}
             params = {
@@ -281,7 +313,9 @@ def model_parameters_first(reserved: Collection[str]) -> Callable[[_Function], _
                     f"{name} may be an argument of {function.__name__}() or of the model: "
                     f"write {function.__name__}({cls.__name__}({name}=...))"
                 )
-            return function(DeferredModel(cls, params), *args[1:], **named)
+            outcome = function(DeferredModel(cls, params), *args[1:], **named)
+            reference = model if isinstance(model, str) else ""
+            return report_as_selected(outcome, cls, reference, named.get("properties"))
 
         return cast(_Function, call)
 

@@ -8,6 +8,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Any, Literal
 
 from dscheck._compat import aliases
+from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.properties import COUNTED, LIVENESS
 from dscheck.checker.rules.profiler import MethodCost
@@ -15,7 +16,7 @@ from dscheck.checker.search.diagnostics.coverage import Coverage, Goal, describe
 from dscheck.checker.search.diagnostics.profile import format_summary_rows, is_mostly_python, tabulate_costs
 from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
 from dscheck.checker.search.graph import StateGraph
-from dscheck.checker.search.omissions import FAILED_ADVISORY
+from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome, find_origin
 from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
@@ -91,6 +92,8 @@ class Result(ModelOutcome):
     """Liveness properties that were not checked on all runs: the search stopped early, or took walks."""
     undecided: Mapping[str, str] = field(default_factory=dict)
     """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
+    safety_formulas: tuple[str, ...] = ()
+    """The @temporal properties whose every violation shows on a finite path, as that of an invariant does."""
     untested_durable: tuple[str, ...] = ()
     """Variables declared with `durable`, if no node could crash."""
     stored_copies: tuple[str, ...] = ()
@@ -153,6 +156,20 @@ class Result(ModelOutcome):
     def is_partial(self) -> bool:
         """Whether the search finished, but `depth` or a @bound cut off some runs."""
         return self.is_finished and (self.stop == "depth" or self.pruned > 0)
+
+    @property
+    def has_clean_walks(self) -> bool:
+        """Whether random walks have reached their number or time, tested something, and found nothing."""
+        has_ended = self.stop in ("walks", "time") and bool(self.walks) and self.finding is None
+        is_tested = self.request.allow_vacuous or (bool(self.transitions) and not self.is_vacuous)
+        return has_ended and is_tested and not self.account.obstacle
+
+    @property
+    def exit_code(self) -> int:
+        return Verdict.HOLDS.exit_code if self else self.verdict.exit_code
+
+    def __bool__(self) -> bool:
+        return super().__bool__() or (self.request.accept_walks and self.has_clean_walks)
 
     @property
     def undecided_by_depth(self) -> tuple[str, ...]:
@@ -233,7 +250,7 @@ class Result(ModelOutcome):
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as JSON-compatible data, as described in docs/reference/result-json.md."""
-        return {
+        data = {
             **self._header_json(RESULT),
             "engine": self.engine,
             "race": self.race,
@@ -271,6 +288,7 @@ class Result(ModelOutcome):
                 **({"profile": [asdict(cost) for cost in self.profile]} if self.shows_profile else {}),
             },
         }
+        return to_plain_json(data, self.origin.former_names)
 
 
 def build_empty_result(
@@ -371,9 +389,10 @@ def _format_warnings(result: Result) -> Iterator[str]:
         if result.verdict is Verdict.HOLDS and _checks_nothing(result):
             yield "no property was checked: mark one with @always, @sometimes or @eventually"
         yield from result.mistakes
-        if result.unchecked_liveness and result.walks is not None:
-            names = join_first(result.unchecked_liveness)
-            yield f"liveness was checked only on walks that got stuck or repeated states: {names}"
+        if result.walks is not None:
+            if liveness := [name for name in result.unchecked_liveness if name not in result.safety_formulas]:
+                names = join_first(liveness)
+                yield f"liveness was checked only on walks that got stuck or repeated states: {names}"
         elif result.unchecked_liveness:
             names = join_first(result.unchecked_liveness)
             yield f"not checked: {names}; liveness {_explain_unchecked(result)}"
@@ -416,7 +435,7 @@ def _list_decided_liveness(result: Result) -> list[str]:
     return [
         checked.name
         for checked in result.properties
-        if checked.kind in LIVENESS and checked.name not in result.undecided
+        if checked.kind in LIVENESS and checked.name not in (*result.undecided, *result.safety_formulas)
     ]
 
 
@@ -441,8 +460,8 @@ def _format_scope(result: Result) -> str:
 
 def _format_exceptions(result: Result) -> str:
     """Return the phrase for the advisory properties that are false."""
-    names = [omission.what for omission in result.account.left_out if FAILED_ADVISORY in omission.reason]
-    return f", apart from {', '.join(names)}" if names else ""
+    missed = result.unreached if result.stop == "exhausted" else ()
+    return format_exceptions((*result.failed_advisory, *missed))
 
 
 def _is_fully_checked(result: Result) -> bool:
@@ -513,6 +532,8 @@ def _format_violation(result: Result) -> str:
             return f"{model} never reaches {' and '.join(result.unreached)}{_format_range(result)}"
         case "recoverable":
             return f"{model} violates {_format_property(finding)}: {after}, its goal is unreachable{under}"
+        case "temporal" if result.trace is not None and result.trace.loop is None:
+            return f"{model} violates {_format_property(finding)}, {after}"
         case kind if kind in LIVENESS:
             return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}{under}"
         case "deadlock":
@@ -632,10 +653,20 @@ def _format_summary(result: Result) -> Iterator[tuple[str, str]]:
     if stats := result.cluster:
         lost = f"; {plural(stats.losses, 'round')} repeated after losing a worker" if stats.losses else ""
         yield "cluster", f"{plural(stats.workers, 'worker')}{lost}" if stats.workers else "not used"
+    if result.request.accept_walks and result.walks is not None and result.finding is None:
+        yield "accepted", _format_acceptance(result)
     if result.race:
         yield "engines", result.race
     if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
         yield "resume", f"dscheck resume {quote(result.checkpoint)}"
+
+
+def _format_acceptance(result: Result) -> str:
+    if result.has_clean_walks:
+        return "yes: the walks found no violation, which proves nothing about other runs"
+    if result.stop not in ("walks", "time"):
+        return "no: the walks ended early"
+    return f"no: {result.account.obstacle or 'the walks tested nothing'}"
 
 
 def _describe_property(result: Result, checked: CheckedProperty) -> Row:

@@ -16,7 +16,7 @@ from dscheck.checker.search.temporal.automata import number_propositions
 from dscheck.checker.search.temporal.formulas import build_question
 from dscheck.checker.search.temporal.liveness import LivenessResult
 from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.liveness import explain_liveness
+from dscheck.checker.traces.liveness import complete_prefix, explain_liveness
 
 if TYPE_CHECKING:
     from dscheck._engine import Report, Search
@@ -123,8 +123,11 @@ def explain_liveness_violation(system: System, report: Report) -> LivenessResult
     """Return the liveness counterexample that walks have found."""
     assert report.liveness is not None
     position, loop = report.liveness
-    finding = explain_liveness(system, system.trees(*LIVENESS)[position], report.trace, loop, uses_view=False)
-    return LivenessResult("violation", (), finding, replace(build_trace(system, report.trace), loop=loop))
+    tree, path = system.trees(*LIVENESS)[position], report.trace
+    if loop is None:
+        path, loop = complete_prefix(system, tree, path)
+    finding = explain_liveness(system, tree, path, loop, uses_view=False)
+    return LivenessResult("violation", (), finding, replace(build_trace(system, path), loop=loop))
 
 
 def add_earlier_walks(result: Result, earlier: Result) -> Result:

@@ -59,7 +59,7 @@ class Finding:
         """Return the finding as JSON-compatible data."""
         return {
             "kind": self.kind,
-            "name": self.name,
+            "name": str(self.name),
             "arguments": dict(self.arguments),
             "reasons": [{"condition": r.condition, "values": dict(r.values)} for r in self.reasons],
             "failure": asdict(self.failure) if self.failure else None,

@@ -1,8 +1,9 @@
-"""The value of a temporal formula on a lasso, and the subformula that makes it false."""
+"""The value of a temporal formula on a lasso or a finite path, and the subformula that makes it false."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from enum import IntEnum
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.formulas import Atom, Compound, Condition, Formula, StepTest
@@ -56,10 +57,19 @@ def format_formula(formula: Formula, *, is_operand: bool = False) -> str:
     return f"({text})" if is_operand else text
 
 
-class LassoValues:
-    """The values of the subformulas of one @temporal instance at the positions of a lasso.
+class _Truth(IntEnum):
+    """A value of Kleene's three-valued logic, in which `min` is "and", and `max` is "or"."""
 
-    Position `n` is the state after `n` steps, with the step that follows. Stuttering steps are skipped.
+    FALSE = -1
+    UNKNOWN = 0
+    TRUE = 1
+
+
+class FormulaValues:
+    """The values of the subformulas of one @temporal instance at the positions of a lasso or a finite path.
+
+    Position `n` is the state after `n` steps, with the step that follows. Stuttering steps are skipped. A
+    finite path counts as a lasso whose loop is one more position, at which nothing is known.
     """
 
     def __init__(
@@ -67,33 +77,36 @@ class LassoValues:
         system: System,
         tree: int,
         path: Sequence[EngineStep],
-        loop: int,
+        loop: int | None,
         is_enabled: Callable[[int, State], bool],
     ) -> None:
-        """`loop` is the number of steps before the cycle; `is_enabled` takes a tree."""
+        """`loop` is the number of steps before the cycle, if there is one; `is_enabled` takes a tree."""
         self._system, self._is_enabled = system, is_enabled
-        self._path = path
+        self._path, self._is_finite = path, loop is None
         self._conditions = find_condition_trees(system, tree)
         formula = system.instances[tree].formula
         assert formula is not None
         self._formula = formula
         last = len(self._path) - 1
         self._positions = [n for n in range(last) if self._is_change(n)]
+        if loop is None:
+            self._positions += [last, last + 1]
+            loop = last + 1
         self._loop = sum(n < loop for n in self._positions)
         """The index in `_positions` to which the last one leads."""
         if self._loop == len(self._positions):
             self._positions.append(last)
-        self._values: dict[Formula, list[bool]] = {}
+        self._values: dict[Formula, list[_Truth]] = {}
 
     def _is_change(self, position: int) -> bool:
         (_, _, before), (_, _, after) = self._path[position : position + 2]
         return not is_same_state(before, after)
 
     @property
-    def holds(self) -> bool:
-        return self._evaluate(self._formula)[0]
+    def is_violated(self) -> bool:
+        return self._evaluate(self._formula)[0] is _Truth.FALSE
 
-    def _evaluate(self, formula: Formula) -> list[bool]:
+    def _evaluate(self, formula: Formula) -> list[_Truth]:
         """Return the value of a formula for each index of `_positions`."""
         if formula not in self._values:
             if isinstance(formula, Compound):
@@ -102,31 +115,37 @@ class LassoValues:
                 self._values[formula] = [self._evaluate_atom(formula, at) for at in self._positions]
         return self._values[formula]
 
-    def _evaluate_atom(self, atom: Formula, position: int) -> bool:
-        _, _, state = self._path[position]
+    def _evaluate_atom(self, atom: Formula, position: int) -> _Truth:
+        if isinstance(atom, StepTest) and atom.test == "taken":
+            if position + 1 >= len(self._path):
+                return _Truth.UNKNOWN if self._is_finite else _Truth.FALSE
+            tree, _, _ = self._path[position + 1]
+            step = self._system.instances[tree]
+            is_true = atom.pattern.matches(step.kind, step.name, step.args)
+        elif position == len(self._path):
+            return _Truth.UNKNOWN
+        else:
+            is_true = self._test_state(atom, state_at(self._path, position))
+        return _Truth.TRUE if is_true else _Truth.FALSE
+
+    def _test_state(self, atom: Formula, state: State) -> bool:
         if isinstance(atom, Condition):
             return bool(self._system.run(self._conditions[atom], observe_state(state), ()).result)
         assert isinstance(atom, StepTest)
-        if atom.test == "enabled":
-            return any(self._is_enabled(tree, state) for tree in find_matching_trees(self._system, atom))
-        if position + 1 == len(self._path):
-            return False
-        tree, _, _ = self._path[position + 1]
-        step = self._system.instances[tree]
-        return atom.pattern.matches(step.kind, step.name, step.args)
+        return any(self._is_enabled(tree, state) for tree in find_matching_trees(self._system, atom))
 
-    def _evaluate_compound(self, formula: Compound) -> list[bool]:
+    def _evaluate_compound(self, formula: Compound) -> list[_Truth]:
         operands = [self._evaluate(operand) for operand in formula.operands]
-        indices, everywhere = range(len(self._positions)), [True] * len(self._positions)
+        indices, everywhere = range(len(self._positions)), [_Truth.TRUE] * len(self._positions)
         match formula.operator:
             case "not":
                 return _negate(operands[0])
             case "and":
-                return [all(values[index] for values in operands) for index in indices]
+                return [min((values[i] for values in operands), default=_Truth.TRUE) for i in indices]
             case "or":
-                return [any(values[index] for values in operands) for index in indices]
+                return [max((values[i] for values in operands), default=_Truth.FALSE) for i in indices]
             case "implies":
-                return [not premise or conclusion for premise, conclusion in zip(*operands, strict=True)]
+                return list(map(max, _negate(operands[0]), operands[1]))
             case "until":
                 return self._until(*operands)
             case "eventually":
@@ -134,11 +153,11 @@ class LassoValues:
             case "always":
                 return _negate(self._until(everywhere, _negate(operands[0])))
 
-    def _until(self, meanwhile: list[bool], goal: list[bool]) -> list[bool]:
+    def _until(self, meanwhile: list[_Truth], goal: list[_Truth]) -> list[_Truth]:
         """Compute the least fixed point. The first pass over the cycle decides the value at its start."""
-        values, following = [False] * len(goal), False
+        values, following = [_Truth.FALSE] * len(goal), _Truth.FALSE
         for index in [*reversed(range(self._loop, len(goal))), *reversed(range(len(goal)))]:
-            values[index] = following = goal[index] or (meanwhile[index] and following)
+            values[index] = following = max(goal[index], min(meanwhile[index], following))
         return values
 
     def explain(self) -> Iterator[Reason]:
@@ -146,13 +165,13 @@ class LassoValues:
         return self._explain(self._formula, 0)
 
     def _explain(self, formula: Formula, index: int) -> Iterator[Reason]:
-        """Yield the reasons for the value of a formula at an index."""
+        """Yield the reasons for the value of a formula at an index, where it is known."""
         value = self._evaluate(formula)[index]
         if not isinstance(formula, Compound) or not formula.operands:
             yield self._describe(formula, index)
             return
         first, last = formula.operands[0], formula.operands[-1]
-        match formula.operator, value:
+        match formula.operator, value is _Truth.TRUE:
             case "not", _:
                 yield from self._explain(first, index)
             case ("and", False) | ("or", True):
@@ -171,21 +190,22 @@ class LassoValues:
                 yield from self._explain(first, max(index, self._loop))
             case "until", False:
                 yield self._describe(formula, index)
-                broken = next(self._find(first, False, index), None)
+                broken = next(self._find(first, _Truth.FALSE, index), None)
                 if broken is not None:
                     yield from self._explain(first, broken)
                 yield from self._explain(last, max(index, self._loop) if broken is None else broken)
             case _:
                 yield self._describe(formula, index)
 
-    def _find(self, formula: Formula, value: bool, start: int) -> Iterator[int]:
+    def _find(self, formula: Formula, value: _Truth, start: int) -> Iterator[int]:
         """Yield the indices at which a formula has a value, in the order of the run from `start`."""
         values = self._evaluate(formula)
         indices = (*range(start, len(values)), *range(self._loop, start))
         return (index for index in indices if values[index] == value)
 
     def _describe(self, formula: Formula, index: int) -> Reason:
-        position, value = self._positions[index], self._evaluate(formula)[index]
+        position = min(self._positions[index], len(self._path) - 1)  # only constants are known beyond it
+        value = self._evaluate(formula)[index] is _Truth.TRUE
         where = f"after step {position}" if position else "at the start"
         if isinstance(formula, StepTest) and formula.test == "taken":
             where = f"in step {position + 1}" if position + 1 < len(self._path) else "while the run stutters"
@@ -209,5 +229,5 @@ class LassoValues:
         return ""
 
 
-def _negate(values: list[bool]) -> list[bool]:
-    return [not value for value in values]
+def _negate(values: list[_Truth]) -> list[_Truth]:
+    return [_Truth(-value) for value in values]

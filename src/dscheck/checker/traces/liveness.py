@@ -1,4 +1,4 @@
-"""Liveness counterexamples: explanation and validation of lassos, and of states that cannot reach a goal."""
+"""Liveness counterexamples: explanation and validation of lassos, bad prefixes and unreachable goals."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state, state_at
 from dscheck.checker.traces.evidence import explain_state, format_arguments
 from dscheck.checker.traces.finding import Finding, Reason
-from dscheck.checker.traces.formulas import LassoValues
+from dscheck.checker.traces.formulas import FormulaValues
 from dscheck.checker.traces.view_replay import ViewReplay
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_first
@@ -36,14 +36,16 @@ def explain_liveness(
 ) -> Finding:
     """Explain why a path violates the liveness property `tree`.
 
-    The steps after the first `loop` repeat forever. If `loop` is None, the goal is unreachable from the last
-    state. `uses_view` is False for a search that ignores the model's @view.
+    The steps after the first `loop` repeat forever. If `loop` is None, the path is a bad prefix of a formula,
+    or the goal is unreachable from its last state. `uses_view` is False for a search that ignores the @view.
     """
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
-    if instance.kind == TEMPORAL and loop is not None:
+    if instance.kind == TEMPORAL:
         reasons = tuple(_evaluate_formula(system, tree, path, loop).explain())
         finding = Finding(TEMPORAL, instance.name, format_arguments(instance), reasons)
+        if loop is None:
+            return finding
     else:
         without_goal = (state for _, _, state in cycle if not evaluate_liveness(system, tree, state) & GOAL)
         finding = explain_state(system, instance, next(without_goal, state_at(cycle, 0)))
@@ -63,10 +65,26 @@ def _describe_view(system: System, cycle: Sequence[EngineStep], loop: int | None
         yield Reason(f"the states before and after the loop differ, but are equal under {name}")
 
 
-def _evaluate_formula(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> LassoValues:
-    return LassoValues(
+def _evaluate_formula(
+    system: System, tree: int, path: Sequence[EngineStep], loop: int | None
+) -> FormulaValues:
+    return FormulaValues(
         system, tree, path, loop, lambda step, state: any(iter_successors(system, step, state))
     )
+
+
+def complete_prefix(system: System, tree: int, path: list[EngineStep]) -> tuple[list[EngineStep], int | None]:
+    """Return a path and its loop that show the violation of a formula, given a bad prefix from the engine.
+
+    That is the prefix itself, unless the formula is false for another reason after each possible next step,
+    as with `implies(taken(a), p) & implies(~taken(a), q)`. One of these steps is then added.
+    """
+    if system.instances[tree].kind != TEMPORAL or _evaluate_formula(system, tree, path, None).is_violated:
+        return path, None
+    for step in system.trees(*STEPS):
+        for picks, after in iter_successors(system, step, state_at(path, -1)):
+            return [*path, (step, picks, after)], None
+    return path, len(path) - 1
 
 
 def evaluate_liveness(system: System, tree: int, state: State) -> int:
@@ -104,7 +122,16 @@ def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator
             yield Reason(f"the {kind} budget is used up")
 
 
-def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> bool:
+def is_violation(system: System, tree: int, path: Sequence[EngineStep], loop: int | None) -> bool:
+    """Return whether a path is a counterexample to a property. `loop` is as for `explain_liveness`."""
+    if loop is not None:
+        return _is_violating_lasso(system, tree, path, loop)
+    if system.instances[tree].kind == TEMPORAL:
+        return _evaluate_formula(system, tree, path, None).is_violated
+    return _is_goal_unreachable(system, tree, state_at(path, -1))
+
+
+def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], loop: int) -> bool:
     """Return whether repeating the steps after the first `loop` violates a property.
 
     The cycle must be closed and fair, and must miss the goal.
@@ -113,8 +140,8 @@ def is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], lo
     if not states or not _is_closed(system, path[loop:]):
         return False
     if system.instances[tree].kind == TEMPORAL:
-        holds = _evaluate_formula(system, tree, path, loop).holds
-        return not holds and _is_fair(system, path[loop:], by_label=True)
+        is_violated = _evaluate_formula(system, tree, path, loop).is_violated
+        return is_violated and _is_fair(system, path[loop:], by_label=True)
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
     has_goal = [bool(mask & GOAL) for mask in masks]
     match system.instances[tree].kind:
@@ -140,12 +167,12 @@ def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
 
 def _finds_goal_nearby(system: System, tree: int, state: State) -> bool:
     """Return whether a small search without the view reaches the goal of a property."""
-    search = Search(system.rules, system, [list(state)])
+    search = Search(system.rules, system, [list(state)], direct=system.direct)
     count = sum(search.breadth_first(states=_MAX_UNMERGED_STATES).stored)
     return any(evaluate_liveness(system, tree, search.state(index)) & GOAL for index in range(count))
 
 
-def is_goal_unreachable(system: System, tree: int, state: State) -> bool:
+def _is_goal_unreachable(system: System, tree: int, state: State) -> bool:
     """Return whether no path leads from a state to the goal of a property, by exhaustive search.
 
     Raises:
@@ -154,7 +181,7 @@ def is_goal_unreachable(system: System, tree: int, state: State) -> bool:
     quotient = Quotient(system) if system.model.declared(VIEW) else None
     if quotient is not None and _finds_goal_nearby(system, tree, state):
         return False
-    search = Search(system.rules, system, [list(state)], view=quotient)
+    search = Search(system.rules, system, [list(state)], direct=system.direct, view=quotient)
     report = search.breadth_first(states=_MAX_REPLAY_STATES)
     if report.finding is not None:
         return False

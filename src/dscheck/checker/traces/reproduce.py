@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Search
-from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
+from dscheck.checker.notation.properties import LIVENESS
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
@@ -13,7 +13,7 @@ from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.evidence import build_finding, explain_abstract_step, explain_step
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import format_variables
-from dscheck.checker.traces.liveness import explain_liveness, is_goal_unreachable, is_violating_lasso
+from dscheck.checker.traces.liveness import explain_liveness, is_violation
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -106,13 +106,7 @@ def _reproduce_liveness(
     """Check each instance of a liveness property, and prefer the one with the saved arguments."""
     fallback: Violation = None
     for tree in system.trees(finding.kind):
-        if system.instances[tree].name != finding.name or (loop is None and finding.kind == TEMPORAL):
-            continue
-        if loop is None:
-            is_violated = is_goal_unreachable(system, tree, state_at(path, -1))
-        else:
-            is_violated = is_violating_lasso(system, tree, path, loop)
-        if is_violated:
+        if system.instances[tree].name == finding.name and is_violation(system, tree, path, loop):
             engine_finding: EngineFinding = (finding.kind, tree, [])
             current = explain_liveness(system, tree, path, loop)
             if current.arguments == finding.arguments:

@@ -36,6 +36,9 @@ def evaluate_properties(system: System, state: State) -> dict[int, int]:
 def iter_steps(system: System, state: State, trees: Sequence[int]) -> Iterator[EngineStep]:
     """Yield the outcomes of these steps in a state, including stuttering steps."""
     for tree in trees:
+        delivery = system.instances[tree].delivery
+        if delivery is not None and not delivery.presence.evaluate(state):
+            continue  # its message is not in flight; this test is much faster than a run
         for run in system.runs(tree, state):
             if run.leaf != DISABLED and run.error is None:
                 yield tree, list(run.run.picks), system.encoding.slots.apply(state, *run.effects)

@@ -14,7 +14,13 @@ import click
 
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import request_options
-from dscheck.cli.options.models import ModelCommand, get_model, model_arguments, pop_model_params
+from dscheck.cli.options.models import (
+    ModelCommand,
+    get_model,
+    model_arguments,
+    name_as_typed,
+    pop_model_params,
+)
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
@@ -34,6 +40,7 @@ _PROGRAM: Final = "dscheck.program"
 _outputs = Outputs(
     Output("json", "Write the full result as JSON.", JSON),
     Output("html", "Write an HTML page, with a sequence diagram of a failure.", HTML),
+    other_outputs=["itf"],
 )
 
 
@@ -57,7 +64,10 @@ class ConformRequest:
     walks: Annotated[int, Option("Runs", "integer", "Random runs of PROGRAM after the cover.", minimum=0)] = (
         100
     )
-    seed: Annotated[int, Option("Runs", "integer", "Seed of the random runs.", minimum=None)] = 0
+    seed: Annotated[
+        int,
+        Option("Runs", "integer", "Seed of the random runs.", minimum=None, no_effect=({"walks": ("0",)},)),
+    ] = 0
     faults: Annotated[
         tuple[str, ...],
         Option(
@@ -86,6 +96,7 @@ class ConformRequest:
             "Output",
             "folder",
             "Instead of testing a program, write each run to this folder in the Informal Trace Format.",
+            disables=("Adapter", "walks", "seed"),
         ),
     ] = None
 
@@ -151,6 +162,7 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
             search = partial(_search_mismatch, count=request.walks, random=Random(request.seed))
             with closing(ProgramDriver(walker, program, request.timeout, request.guards)) as driver:
                 result = check_conformance(walker, driver, cover, search, strictness)
+    result = name_as_typed(ctx, result)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)

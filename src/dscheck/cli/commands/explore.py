@@ -24,6 +24,7 @@ from dscheck.cli.options.models import (
     get_model,
     model_arguments,
     model_request_options,
+    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -76,7 +77,7 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
         progress_line(progress) as on_progress,
     ):
         deferred: Any = DeferredModel(model, params)  # the public signature omits this internal type
-        result = search(deferred, progress=on_progress, **options)
+        result = name_as_typed(ctx, search(deferred, progress=on_progress, **options))
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     if result and result.stop == "exhausted":
         show(advise_larger_sizes(model, params, ctx.params["model"]), err=_outputs.uses_stdout(output_files))

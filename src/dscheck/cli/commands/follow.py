@@ -18,6 +18,7 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
+    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -26,6 +27,7 @@ from dscheck.cli.output.progress import format_search_progress, progress_line, p
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
+from dscheck.trace_validation.inputs.events import find_mapping
 from dscheck.trace_validation.request import FollowOptions
 from dscheck.trace_validation.result import Validation
 
@@ -39,7 +41,14 @@ _outputs = Outputs(
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True)
+class _FollowCommand(ModelCommand):
+    def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
+        """A mapping beside the model counts as given: it may declare hidden steps."""
+        is_needed = ctx.params["mapping"] is None and ctx.params["story"] is None
+        return {**ctx.params, "mapping": find_mapping(get_model(ctx))} if is_needed else ctx.params
+
+
+@click.command(cls=_FollowCommand, no_args_is_help=True)
 @model_arguments("Checks")
 @click.argument("logs", metavar="[LOG]...", nargs=-1, type=click.Path(path_type=Path))
 @model_request_options(FollowOptions)
@@ -72,7 +81,7 @@ def follow(ctx: click.Context, /, logs: tuple[Path, ...], progress: bool | None,
         result = follow_model(
             instance, *logs, keep_run="itf" in output_files, progress=on_progress, **options
         )
-    result = replace(result, seconds=setup_seconds + result.seconds)
+    result = name_as_typed(ctx, replace(result, seconds=setup_seconds + result.seconds))
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)
     ctx.exit(result.exit_code)

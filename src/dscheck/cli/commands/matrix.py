@@ -40,7 +40,15 @@ _outputs: Final = Outputs(
     help="Also show the anomalies that the catalogue's model of each level permits.",
 )
 @option("Tests", "--isolation", "levels", multiple=True, help="Test only this isolation level; repeatable.")
-@option("Tests", "--times", type=click.IntRange(1, 100), default=3, show_default=True, help="Runs per test.")
+@option(
+    "Tests",
+    "--times",
+    type=click.IntRange(1, 100),
+    default=3,
+    show_default=True,
+    help="Runs per test.",
+    no_effect=[{"systems": False}],
+)
 @option("Tests", "--program", metavar="PATH", help="The server's executable, or its folder.")
 @strictness_options("Tests")
 @_outputs

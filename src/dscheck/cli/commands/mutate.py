@@ -20,6 +20,7 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
+    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.options.sections import option
@@ -69,7 +70,7 @@ def mutate(
     with usage_errors(), located_errors(model), progress_line(progress, _format_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, dict(options))
         report = mutate_model(instance, select=select, progress=on_progress, **options)
-    report = replace(report, seconds=setup_seconds + report.seconds)
+    report = name_as_typed(ctx, replace(report, seconds=setup_seconds + report.seconds))
     show(report.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
     _outputs.write(report, output_files)
     ctx.exit(report.exit_code)

@@ -18,6 +18,7 @@ from dscheck.cli.options.models import (
     instantiate_model,
     model_arguments,
     model_request_options,
+    name_as_typed,
     pop_model_params,
 )
 from dscheck.cli.output.console import show
@@ -50,7 +51,7 @@ def prove(ctx: click.Context, /, progress: bool | None, **options: Any) -> None:
     with located_errors(model), progress_line(progress, _format_proof_progress) as on_progress:
         instance, setup_seconds = instantiate_model(ctx, model, params, options)
         proof = prove_model(instance, progress=on_progress, **options)
-    proof = replace(proof, seconds=setup_seconds + proof.seconds)
+    proof = name_as_typed(ctx, replace(proof, seconds=setup_seconds + proof.seconds))
     show(proof.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(proof, output_files)
     ctx.exit(proof.exit_code)

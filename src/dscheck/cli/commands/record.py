@@ -28,7 +28,7 @@ from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
 from dscheck.recording.systems import resolve_system
-from dscheck.recording.workloads import get_workload_name, load_workload_class
+from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 
 if TYPE_CHECKING:
     from dscheck.consistency.verification import Verification
@@ -111,9 +111,15 @@ _OPTIONS: Final = (
         metavar="T",
         default="5s",
         help="Time between the inject command and the heal command.",
+        no_effect=[{"fault_commands": False}],
     ),
     _fault_option(
-        "--command-timeout", type=parse_seconds, metavar="T", default="60s", help="Time limit for a command."
+        "--command-timeout",
+        type=parse_seconds,
+        metavar="T",
+        default="60s",
+        help="Time limit for a command.",
+        no_effect=[{"fault_commands": False}],
     ),
     _workload_option(
         "--workload",
@@ -166,6 +172,7 @@ _OPTIONS: Final = (
         default=4,
         metavar="N",
         help="Maximum number of reads and writes per transaction.",
+        no_effect=[{"name": tuple(name for name in WORKLOADS if name not in ("append", "registers"))}],
     ),
     _workload_option("--seed", type=int, default=Run.seed, help="Random seed of the workload."),
     _output_option(
@@ -175,7 +182,10 @@ _OPTIONS: Final = (
     ),
     _output_option("--verify", is_flag=True, help="Also check the history and write an HTML report."),
     _output_option(
-        "--verbose", is_flag=True, help="With --verify, show the table of all levels that were checked."
+        "--verbose",
+        is_flag=True,
+        help="With --verify, show the table of all levels that were checked.",
+        no_effect=[{"verify": False, "strict": False, "output_junit": False}],
     ),
     strictness_options("Output"),
 )

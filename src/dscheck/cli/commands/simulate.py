@@ -19,6 +19,7 @@ from dscheck.common.options import OptionError
 from dscheck.simulation.search.folder import save_run
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.simulate import simulate as simulate_program
+from dscheck.simulation.workloads import WORKLOADS
 
 _outputs: Final = Outputs(
     Output("html", "Write an HTML page with a sequence diagram.", HTML),
@@ -60,6 +61,7 @@ class _SimulateCommand(SectionedCommand):
 @request_options(
     SimulationRequest,
     latency={"type": _parse_milliseconds},
+    topology={"no_effect": [{"workload": tuple(name for name in WORKLOADS if name != "broadcast")}]},
     rate={"type": float, "show_default": True},
     faults={"show_default": False},
 )

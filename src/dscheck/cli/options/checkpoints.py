@@ -6,17 +6,17 @@ import json
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from itertools import count, pairwise
+from itertools import chain, count, islice
 from pathlib import Path
 from typing import Final
 
 import click
 
 from dscheck.checker.search.checkpoint import OutdatedCheckpointError, read_checkpoint_file, wrap_write_errors
-from dscheck.cli.options.models import ARGUMENTS, get_model
+from dscheck.cli.options.models import ARGUMENTS
+from dscheck.cli.options.sections import SectionedOption
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import atomic_write
-from dscheck.common.option_names import qualify_flag
 from dscheck.common.stored import COMMAND
 
 _COMMAND_FILE: Final = "command.json"
@@ -68,15 +68,25 @@ def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
 
 
 def _replace_checkpoint(ctx: click.Context, folder: Path) -> list[str]:
-    """Return the command's arguments with `folder` as the only checkpoint."""
-    qualified = qualify_flag("--checkpoint")
-    flags = [qualified] if "checkpoint" in get_model(ctx).parameters() else ["--checkpoint", qualified]
-    kept = (
-        word
-        for previous, word in pairwise(["", *ctx.meta[ARGUMENTS]])
-        if previous not in flags and word.partition("=")[0] not in flags
-    )
-    return [*kept, flags[0], str(folder)]
+    """Return the command's arguments with `folder` as the checkpoint, and without overridden options."""
+    options = [one for one in ctx.command.get_params(ctx) if isinstance(one, SectionedOption)]
+    single = {
+        flag: one
+        for one in options
+        if not (one.is_flag or one.multiple)
+        for flag in (*one.opts, *one.aliases)
+    }
+    groups: dict[object, list[str]] = {}
+    words = iter(ctx.meta[ARGUMENTS])
+    for number, word in enumerate(words):
+        option = single.get(word.partition("=")[0])
+        has_separate_value = option is not None and "=" not in word
+        groups[option.name if option else number] = (
+            [word, *islice(words, 1)] if has_separate_value else [word]
+        )
+    groups.pop("checkpoint", None)
+    flag = next(one.opts[0] for one in options if one.name == "checkpoint")
+    return [*chain.from_iterable(groups.values()), flag, str(folder)]
 
 
 def read_command(folder: Path) -> tuple[Path, list[str]] | None:

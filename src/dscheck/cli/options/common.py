@@ -45,6 +45,7 @@ def derive_option(
     flag = name.replace("_", "-")
     flags = declaration.flags or (f"--{flag}",)
     derived: dict[str, Any] = {"default": default, "help": declaration.help}
+    derived.update(no_effect=declaration.no_effect, disables=declaration.disables)
     match declaration.kind:
         case "flag":
             derived.update(is_flag=True)

@@ -32,6 +32,16 @@ from dscheck.histories.vocabulary import DECIMALS
 _SECTION: Final = "Input"
 _DRAFT_FLAG: Final = "--draft-mapping"
 _TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
+_UNUSED_BY_DRAFT: Final = (
+    "Checks",
+    "Limits",
+    "Output",
+    "ignore",
+    "functions",
+    "outcomes",
+    "decimal",
+    "order",
+)
 
 
 def reading_options(command: Callable[..., Any]) -> Any:
@@ -167,9 +177,9 @@ def _with_draft_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
     text = "Write a mapping for --mapping, with the best guesses and the open questions, and do nothing else."
     path_type = click.Path(dir_okay=False, allow_dash=True, path_type=Path)
-    decorated: Callable[..., Any] = option(_SECTION, _DRAFT_FLAG, type=path_type, metavar="FILE", help=text)(
-        run
-    )
+    decorated: Callable[..., Any] = option(
+        _SECTION, _DRAFT_FLAG, type=path_type, metavar="FILE", help=text, disables=_UNUSED_BY_DRAFT
+    )(run)
     return decorated
 
 

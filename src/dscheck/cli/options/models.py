@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from inspect import cleandoc
 from itertools import pairwise
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import click
 
+from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
@@ -27,6 +28,8 @@ from dscheck.cli.options.sections import Decorator, SectionedCommand, SectionedO
 from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.option_names import qualify_flag
 from dscheck.common.verdict import Verdict
+
+_Outcome = TypeVar("_Outcome")
 
 PREFIX: Final = "model_"
 """Prepended to the names of model parameters, so that they cannot collide with arguments of the search."""
@@ -168,6 +171,11 @@ def get_model(ctx: click.Context) -> type[Model]:
     if model is None:  # the argument looks like an option
         raise click.BadParameter(f"{ctx.params['model']!r} is not a model name", param_hint="MODEL")
     return model
+
+
+def name_as_typed(ctx: click.Context, outcome: _Outcome) -> _Outcome:
+    """Return a result with the former name of its model or mutant, if the command line has that."""
+    return report_as_selected(outcome, get_model(ctx), ctx.params["mutant"] or ctx.params["model"])
 
 
 def pop_model_params(options: dict[str, Any]) -> dict[str, Any]:

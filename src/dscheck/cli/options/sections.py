@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from typing import Any, Final
 
 import click
 
-from dscheck.common.text import escape_lines
+from dscheck.cli.options.ineffective import describe_ineffective_options
+from dscheck.cli.output.console import show
+from dscheck.common.options import Case
+from dscheck.common.text import Line, escape_lines
 
 Decorator = Callable[[Any], Any]
 
@@ -17,11 +20,22 @@ _LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "H
 
 
 class SectionedOption(click.Option):
-    """An option that the help lists under a section heading. Its `aliases` are flags that are not listed."""
+    """An option that the help lists under a section heading. Its `aliases` are flags that are not listed.
 
-    def __init__(self, *args: Any, section: str, aliases: Sequence[str] = (), **attributes: Any) -> None:
+    `no_effect` and `disables` are as in `Option`.
+    """
+
+    def __init__(
+        self,
+        *args: Any,
+        section: str,
+        aliases: Sequence[str] = (),
+        no_effect: Sequence[Case] = (),
+        disables: Sequence[str] = (),
+        **attributes: Any,
+    ) -> None:
         super().__init__(*args, **attributes)
-        self.section, self.aliases = section, aliases
+        self.section, self.aliases, self.no_effect, self.disables = section, aliases, no_effect, disables
 
     def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
         """Register the aliases too, on a copy, because the help lists the flags of the original."""
@@ -34,7 +48,16 @@ class SectionedOption(click.Option):
 
 
 class SectionedCommand(click.Command):
-    """A command whose help shows its options under their headings."""
+    """A command whose help shows its options under their headings, and that warns of those without effect."""
+
+    def invoke(self, ctx: click.Context) -> Any:
+        warnings = describe_ineffective_options(ctx, self.resolve_options(ctx))
+        show((Line("warning", f"warning: {text}") for text in warnings), err=True)
+        return super().invoke(ctx)
+
+    def resolve_options(self, ctx: click.Context) -> Mapping[str, Any]:
+        """Return the values of all options, including those that the command finds elsewhere."""
+        return ctx.params
 
     def get_help(self, ctx: click.Context) -> str:
         """Return the help, escaped because parts of it come from the model."""

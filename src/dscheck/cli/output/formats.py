@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
@@ -71,13 +71,19 @@ def render_html(outcome: Any) -> str:
 class Outputs:
     """The output formats of a command. As a decorator, it adds their options."""
 
-    def __init__(self, *outputs: Output) -> None:
-        self._outputs = outputs
+    def __init__(self, *outputs: Output, other_outputs: Sequence[str] = ()) -> None:
+        """`other_outputs` names further options of the command to which `--force` applies."""
+        self._outputs, self._other_outputs = outputs, other_outputs
 
     def __call__(self, function: F) -> F:
         path_type = click.Path(dir_okay=False, path_type=Path)
         force = "Overwrite files of another kind or origin."
-        function = option("Output", FORCE, "--force", is_flag=True, help=force)(function)
+        no_output = dict.fromkeys(
+            [*(_PREFIX + one.name for one in self._outputs), *self._other_outputs], False
+        )
+        function = option("Output", FORCE, "--force", is_flag=True, help=force, no_effect=[no_output])(
+            function
+        )
         for output in reversed(self._outputs):
             names = (f"{_PREFIX}{output.name}", f"--{output.name}")
             function = option("Output", *names, type=path_type, metavar="FILE", help=output.help)(function)

@@ -51,12 +51,16 @@ RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
 """`list_result_kinds` of each built-in type. It exists only for its released name, `ANSWERS`."""
 
 
-def normalise_results(history: History, specification: Specification) -> tuple[History, tuple[str, ...]]:
+def normalise_results(
+    history: History, specification: Specification, *, keeps_acknowledgements: bool = False
+) -> tuple[History, tuple[str, ...]]:
     """Replace the results of updates with true, false or nil; return the history and any warnings.
 
     Raises HistoryError for a result whose meaning is ambiguous.
     """
     kinds = list_result_kinds(specification)
+    if keeps_acknowledgements:
+        kinds = {name: kind for name, kind in kinds.items() if kind is not ResultKind.ACKNOWLEDGEMENT}
     if not kinds:
         return history, ()
     datatype = "" if is_own(specification) else specification.name

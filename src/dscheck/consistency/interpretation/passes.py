@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, Final
 
 import numpy as np
@@ -57,6 +58,8 @@ class Decisions:
     """The user's initial value for all keys, or UNKNOWN_INITIAL."""
     all_arguments: bool = False
     """Whether the options of watched calls are a part of their argument."""
+    keeps_acknowledgements: bool = False
+    """Whether `step` gets the results that are declared as acknowledgements."""
     names: Mapping[str, str] | None = None
     """The data type's name for each recorded function; None until it is decided."""
     levels: tuple[str, ...] = ()
@@ -132,6 +135,7 @@ def interpret(history: History, request: Request, *, all_arguments: bool = False
         model=request.model,
         initial=None if request.initial is None else from_json(to_json(request.initial)),
         all_arguments=all_arguments,
+        keeps_acknowledgements=request.keeps_acknowledgements,
         levels=tuple(request.consistency),
         account=request.account + Account(assumptions=(_ANY_INITIAL,) if is_unknown else ()),
     )
@@ -281,7 +285,8 @@ def _normalise_results(state: Interpretation) -> Interpretation:
         results = np.unique(history.result[rows]).tolist()
         if not is_count[rows].all() and all(is_number(history.values.value(code)) for code in results):
             return state
-    return _for_specification(normalise_results)(state)
+    normalise = partial(normalise_results, keeps_acknowledgements=decisions.keeps_acknowledgements)
+    return _for_specification(normalise)(state)
 
 
 def _for_specification(step: Callable[[History, Specification], tuple[History, tuple[str, ...]]]) -> Pass:

@@ -75,7 +75,13 @@ _CONSISTENCY: Final = Option(
 _TIME: Final = TIME._replace(
     help="Limit on real time, such as 90s or 5m. Reaching it before --runs makes the verdict undecided."
 )
-_SHRINK: Final = Option("Limits", "integer", "Most runs for shrinking a failure; 0 turns it off.", minimum=0)
+_SHRINK: Final = Option(
+    "Limits",
+    "integer",
+    "Most runs for shrinking a failure; 0 turns it off.",
+    minimum=0,
+    no_effect=({"real_time": True},),
+)
 _REPLY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time that a client waits for a reply.")
 _INIT_TIMEOUT: Final = Option("Limits", "duration", "Simulated time for a node to reply to `init`.")
 _RECOVERY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time to work again after the last fault.")

@@ -117,11 +117,6 @@ def list_possible_faults(walker: ModelWalker) -> list[str]:
 
 def account_for_comparison(comparison: Comparison) -> Account:
     walker, counts = comparison.walker, comparison.counts
-    doubt = Doubt(
-        "no step was taken", "no action of the model is enabled at the start, or no step is allowed"
-    )
-    if counts["step"]:
-        doubt = Doubt("nothing was compared", "let the adapter's state have some of the model's variables")
     budgets = set(map(str, walker.model.layout.budgets.values()))
     unseen = [
         name
@@ -150,8 +145,20 @@ def account_for_comparison(comparison: Comparison) -> Account:
     return Account(
         left_out=tuple(left_out),
         exercised=tuple(Exercise(unit, counts[unit]) for unit in ("run", "step", "comparison")),
-        untested=() if counts["comparison"] else (doubt,),
+        untested=tuple(_find_untested(comparison)),
     )
+
+
+def _find_untested(comparison: Comparison) -> Iterator[Doubt]:
+    if not comparison.counts["step"]:
+        yield Doubt(
+            "no step was taken", "no action of the model is enabled at the start, or no step is allowed"
+        )
+    elif not comparison.counts["comparison"]:
+        yield Doubt("nothing was compared", "let the adapter's state have some of the model's variables")
+    elif not comparison.has_seen_change:
+        remedy = "let the adapter's state have variables that the model's steps change"
+        yield Doubt("nothing that was compared ever changed", remedy)
 
 
 def _raise_budget() -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.account import Account
 from dscheck.common.formatting import plural
@@ -58,6 +59,7 @@ def check_conformance(
         headline=headline,
         model=type(model).__name__,
         params=model.params,
+        former_names=find_former_names(type(model)),
         shares=measure_shares(walker, cover),
         account=account,
     )
@@ -84,6 +86,7 @@ def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
         headline=f"{comparison.driver.name} {mismatch.kind} {model} after {count}",
         model=type(model).__name__,
         params=model.params,
+        former_names=find_former_names(type(model)),
         trace=comparison.walker.build_trace(mismatch.walk),
         reasons=tuple(mismatch.details),
     )

@@ -103,6 +103,11 @@ class Comparison:
         """After how many steps each variable was compared."""
         self.is_answered: dict[str, bool] = {}
         """For each step whose guard the adapter was asked about: whether it ever knew the answer."""
+        self.has_seen_change = False
+        """Whether a step has changed a compared variable or sent a compared message, or answers varied."""
+        self._previous: Mapping[str, Any] = {}
+        """The model's values of the variables that were compared last."""
+        self._answers: set[bool] = set()
         self._passed_starts: set[StateKey] = set()
         self.position = Walk(())
         """The current walk, up to the step in progress."""
@@ -136,9 +141,23 @@ class Comparison:
         answers = self._query_allows(state)
         if lines := list(self._compare_guards(answers)):
             raise DriverError(DIFFERS, *lines)
+        if not self.has_seen_change:
+            self.has_seen_change = self._shows_change(variables, state, call, answers)
         if call is not None:
             self.counts["comparison"] += len(variables) + len(answers)
             self.compared.update(variables.keys())
+
+    def _shows_change(
+        self, names: Collection[str], state: StateKey, call: Call | None, answers: Mapping[Call, bool]
+    ) -> bool:
+        """Return whether an adapter without an implementation would have failed this comparison."""
+        expected = self.walker.decode_variables(state)
+        previous, self._previous = self._previous, {name: expected[name] for name in names if name != SENT}
+        self._answers.update(answers.values())
+        if call is None:
+            return False
+        has_changed = any(previous.get(name, value) != value for name, value in self._previous.items())
+        return has_changed or (SENT in names and bool(call.footprint.run.sent)) or len(self._answers) > 1
 
     def _compare_variables(
         self, actual: Mapping[str, Any], state: StateKey, call: Call | None

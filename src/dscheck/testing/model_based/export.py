@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 from typing import Final
 
+from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.itf import render_itf
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.errors import DscheckError
@@ -45,6 +46,7 @@ def export_runs(walker: ModelWalker, options: CoverOptions, folder: Path, strict
         headline=headline if verdict is Verdict.HOLDS else f"{headline}, but {account.obstacle}",
         model=type(model).__name__,
         params=model.params,
+        former_names=find_former_names(type(model)),
         shares=measure_shares(walker, cover),
         account=account,
     )

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.checker.traces.trace import Trace
@@ -27,6 +28,8 @@ class Conformance(Outcome):
     headline: str
     model: str
     params: Mapping[str, Any]
+    former_names: dict[str, str] = field(default_factory=dict)
+    """The names that the model and its members had in release 0.2.0, by their current names."""
     trace: Trace | None = None
     reasons: tuple[str, ...] = ()
     """What went wrong at the end of the trace. Indented lines quote the adapter's standard error."""
@@ -48,15 +51,16 @@ class Conformance(Outcome):
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/adapters.md describes it."""
-        return {
+        data = {
             **CONFORMANCE.header(self.verdict, self.account.warnings),
             "sentence": self.headline,
-            "model": {"name": self.model, "params": dict(self.params)},
+            "model": {"name": self.model, "params": dict(self.params), "former_names": self.former_names},
             "reasons": list(self.reasons),
             "trace": self.trace and self.trace.to_json(),
             "covered": [asdict(share) for share in self.shares],
             "account": self.account.to_json(),
         }
+        return to_plain_json(data, self.former_names)
 
     def to_html(self) -> str:
         """Return a page with the reasons and a sequence diagram of the trace."""

@@ -16,6 +16,7 @@ from dscheck.checker.notation.properties import LIVENESS, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.search.diagnostics.accounting import find_revision_omissions
+from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
@@ -72,6 +73,10 @@ def build_account(attempt: Attempt) -> Account:
     omissions = [
         Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
         *_list_unused_fields(attempt),
+        *(
+            Omission(name, 1, FAILED_ADVISORY, f"see the violation with --property {name}")
+            for name in request.failed_advisory
+        ),
         *list_uncovered(measure_coverage(attempt)),
         *find_revision_omissions(attempt.model),
     ]

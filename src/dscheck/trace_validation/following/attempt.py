@@ -89,6 +89,8 @@ class Attempt:
             if self.search is None or not is_users or getattr(error, "is_located", False):
                 raise
             raise locate_error(error, self.logs[0].name, self.search.where) from error
+        finally:
+            request.failures.update(self.interpreter.invariants.failures)
         return self
 
     def _poll(self) -> None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.values import format_value
+from dscheck.checker.search.omissions import format_exceptions
 from dscheck.common.account import Account
 from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
@@ -87,6 +88,7 @@ class Conclusion:
         account = self._build_account()
         verdict = account.verdict(complete=True)
         scope = "" if until is None else f" up to line {until:,}"
+        scope += format_exceptions(self._request.failed_advisory)
         headline = f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
         if verdict is not Verdict.HOLDS:
             headline = f"{self._subject}: undecided, because {account.obstacle}"
@@ -158,6 +160,7 @@ class Conclusion:
             liberties=count_by_kind(last.state.liberties if last else {}),
             was_interrupted=self._attempt.was_interrupted,
             coverage=measure_coverage(self._attempt),
+            failed_advisory=tuple(self._request.failed_advisory),
         )
 
     def _locate(self, result: Validation, where: Location, record: Any) -> Validation:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import with_revision
 from dscheck.checker.notation.revisions import list_missing_properties
+from dscheck.checker.search.omissions import may_fail
 from dscheck.common.account import Account, Doubt, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget
@@ -49,7 +50,7 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
         try:
             if scans_first:
                 _scan(Attempt(model, request, budget))
-            result = _follow_with(model, request, budget)
+            result = _follow_without_failed_advisory(model, request, budget)
         except Restart as restart:
             try:
                 if restart.revision is not None:
@@ -85,6 +86,28 @@ def _scan(attempt: Attempt) -> None:
         for log in attempt.logs:
             for _ in attempt.reader.read(log, name_file=len(attempt.logs) > 1):
                 pass
+
+
+def _follow_without_failed_advisory(model: Model, request: Request, budget: Budget) -> Validation:
+    """Follow the logs. If they do not fit, and an advisory property has failed, try again without it."""
+    while True:
+        request = replace(request, failures={})
+        try:
+            result = _follow_with(model, request, budget)
+        except DscheckError:
+            if not (failed := _list_failed_advisory(model, request)):
+                raise
+        else:
+            if result or result.was_interrupted or not (failed := _list_failed_advisory(model, request)):
+                return result
+        kept = [name for name in request.properties if name not in failed]
+        request = replace(request, properties=kept, failed_advisory=[*request.failed_advisory, *failed])
+
+
+def _list_failed_advisory(model: Model, request: Request) -> list[str]:
+    if request.has_selected_properties:
+        return []
+    return [name for name, raised in request.failures.items() if may_fail(model, name, has_raised=raised)]
 
 
 def _follow_with(model: Model, request: Request, budget: Budget) -> Validation:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.search.omissions import format_exceptions
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
@@ -126,6 +127,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
     )
     verdict = account.verdict(complete=fitting == count)
     undecided = count - fitting - violated
+    failed_advisory = tuple(dict.fromkeys(name for run in runs for name in run.failed_advisory))
     if violated:
         verdict, verb = Verdict.VIOLATED, "does" if violated == 1 else "do"
         headline = f"{violated:,} of {plural(count, 'run')} {verb} not fit {worst.model}"
@@ -134,7 +136,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
     elif verdict is Verdict.HOLDS:
         headline = (
             f"all {count:,} runs fit {worst.model}" if count > 1 else f"the only run fits {worst.model}"
-        )
+        ) + format_exceptions(failed_advisory)
     else:
         headline = f"the runs are undecided, because {account.obstacle}"
     reasons = []
@@ -152,6 +154,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         account=account,
         liberties=dict(liberties),
         coverage=coverage,
+        failed_advisory=failed_advisory,
         was_interrupted=len(runs) < count or runs[-1].was_interrupted,
         run=None,
         runs=tuple(runs),

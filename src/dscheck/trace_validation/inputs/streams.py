@@ -11,7 +11,7 @@ from dscheck.trace_validation.inputs.events import Event, EventReader, locate_er
 from dscheck.trace_validation.inputs.time_stamps import (
     find_ambiguous_day,
     find_period,
-    find_zone_name,
+    find_zone_names,
     get_first,
     may_wrap_around,
 )
@@ -91,7 +91,8 @@ def _check_clocks(events: Iterable[Event], log: Log, has_clocks: bool) -> Iterat
 
 def _check_dates(logs: Sequence[Sequence[Event]], field: str) -> None:
     """Refuse time stamps whose order depends on a date, a year or an offset that they lack."""
-    zones = {find_zone_name(get_first(event.record, field)) for event in chain(*logs)}
+    values_by_log = ((get_first(event.record, field) for event in events) for events in logs)
+    zones = {name for values in values_by_log for name in find_zone_names(values, field)}
     if len(zones) > 1:
         problem = f"of the times in {field}, only some are in {min(filter(None, zones))}"
         raise LogError(f"{problem}; write them with offsets, such as 2026-11-24T01:35:00+01:00")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from decimal import Decimal
@@ -34,14 +34,23 @@ _DAYS: Final = (
 """The forms of the text before a time of day."""
 _TIME_OF_DAY: Final = re.compile(
     r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d(?:[.,]\d{1,9})?)(?: (?P<half>[AP]M)\b)?"
-    r"(?: ?(?P<zone>[-+][01]\d:?[0-5]\d)\b)?"
+    r"(?:(?: ?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
+    r"(?P<sign>[-+])(?P<zone_hours>[01]?\d)(?::?(?P<zone_minutes>[0-5]\d))?\b(?![:.]\d))?"
 )
 _LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
-_ZONE_NAME: Final = re.compile(
-    r":\d\d:\d\d(?:[.,]\d++)?(?: [AP]M)? ([A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT)\b"
+_WORD_AFTER_TIME: Final = re.compile(
+    r":\d\d:\d\d(?:[.,]\d++)?+(?: [AP]M\b)?+ ?[\[(]?(?P<word>[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
+    r"(?P<end>[])]?(?: \d{4})?\s*+$)?"
 )
+_UTC_NAMES: Final = frozenset({"Z", "z", "UT", "UTC", "GMT"})
+_COMMON_ZONE_NAME: Final = re.compile(r"[A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT")
+_POSSIBLE_ZONE_NAME: Final = re.compile(
+    r"(?!GET$|SET$|PUT$|POST$)[A-Z]{2,3}T|[A-Z]\w{1,2}[SD]T|WIB|WITA|[A-Z]\w+/[A-Z][\w/]+|[-+]\d\d"
+)
+_TEXT_FIELDS: Final = ("text", "prefix")
+"""The fields with a part of a line, in which a time may be followed by any word."""
 _LEAP_YEAR: Final = 1972
 """The year of a date that has none."""
 _DAY_NS: Final = 86_400 * 10**9
@@ -117,7 +126,8 @@ def _read_time_in_text(text: str) -> Time | None:
     if parts["half"]:
         hour = hour % 12 + (12 if parts["half"] == "PM" else 0)
     day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
-    return parse_time(f"{day}T{hour:02}{parts['rest'].replace(',', '.')}{parts['zone'] or ''}", None)
+    offset = parts["sign"] and f"{parts['sign']}{parts['zone_hours']:0>2}:{parts['zone_minutes'] or '00'}"
+    return parse_time(f"{day}T{hour:02}{parts['rest'].replace(',', '.')}{offset or ''}", None)
 
 
 def find_period(value: Any) -> int | None:
@@ -134,10 +144,25 @@ def find_ambiguous_day(value: Any) -> str:
     return match[1] if match else ""
 
 
-def find_zone_name(value: Any) -> str:
-    """Return the name of a local time zone after a time of day. It gives no offset: CST has several."""
-    match = _ZONE_NAME.search(value, 0, _DATE_PREFIX) if isinstance(value, str) else None
-    return match[1] if match else ""
+def find_zone_names(values: Iterable[Any], field: str) -> set[str]:
+    """Return the names of local time zones in the time stamps of one log, and "" if a time has none.
+
+    A name gives no offset: CST has several. In a field that has only a time stamp, any word after the time is
+    such a name. In a longer text, a word counts if it is a common name, or if it has the form of one and
+    follows every time.
+    """
+    matches = [_WORD_AFTER_TIME.search(value) if isinstance(value, str) else None for value in values]
+    words = {match and match["word"] for match in matches}
+
+    def find_name(match: re.Match[str] | None) -> str:
+        if match is None or match.start() > _DATE_PREFIX or match["word"] in _UTC_NAMES:
+            return ""
+        word = match["word"]
+        is_only_word = match["end"] is not None and field not in _TEXT_FIELDS
+        is_everywhere = len(words) == 1 and _POSSIBLE_ZONE_NAME.fullmatch(word)
+        return word if is_only_word or is_everywhere or _COMMON_ZONE_NAME.fullmatch(word) else ""
+
+    return set(map(find_name, matches))
 
 
 def may_wrap_around(times_by_log: Sequence[Sequence[Time]], period: int) -> bool:

@@ -43,6 +43,8 @@ class Invariants:
         self._of_states = [one for one in selected if one.kind != "every_step"]
         self._of_states += monitor_instances(context.monitored)
         self._readers: defaultdict[Cell, set[int]] = defaultdict(set)
+        self.failures: dict[str, bool] = {}
+        """The properties that failed in any attempted run, and whether they did so by an exception."""
 
     def check_start(self, delta: Cells) -> Instance | None:
         """Return an invariant that an initial state violates."""
@@ -60,7 +62,7 @@ class Invariants:
             return None
         for instance in self._of_steps:
             with running(Inspection(self._context, after, instance.name, before)) as run:
-                if not instance.perform(cast(Any, run)):
+                if not self._holds(instance, run):
                     return instance
         return None
 
@@ -71,12 +73,22 @@ class Invariants:
                 instance = self._of_states[index]
                 reads: set[Cell] = set()
                 run.property, run.reads = instance.name, reads
-                holds = instance.perform(cast(Any, run))
+                holds = self._holds(instance, run)
                 for cell in reads:
                     self._readers[cell].add(index)
                 if not holds:
                     return instance
         return None
+
+    def _holds(self, instance: Instance, run: Inspection) -> bool:
+        try:
+            holds = bool(instance.perform(cast(Any, run)))
+        except Exception:
+            self.failures[instance.name] = True
+            raise
+        if not holds:
+            self.failures.setdefault(instance.name, False)
+        return holds
 
     def explain(self, instance: Instance, before: Cells | None, after: Cells) -> Finding:
         """Describe the violation of a property."""

@@ -107,7 +107,8 @@ impl Shrinker<'_, '_> {
     }
 
     fn is_about_unreachable_goal(&self) -> bool {
-        matches!(self.best.violation, Violation::Liveness(LivenessViolation { stem: None, .. }))
+        matches!(self.best.violation, Violation::Liveness(LivenessViolation { property, stem: None })
+            if !self.walks.liveness[property].may_have_bad_prefix())
     }
 
     fn plan(&self, script: Path, scheduler: Option<Scheduler>) -> WalkPlan {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::walker::{Blocked, Choice, Counterexample, Path, Violation, apply, evaluate, list_choices};
 use crate::model::expand::{Expander, Snapshot, Target, TreeResult};
 use crate::model::liveness::{
-    self, Alphabet, Automaton, Factors, GOAL, Labels, Product, Property, StateGraph, StuckStates,
+    self, Alphabet, Automaton, Factors, GOAL, Labels, Property, StateGraph, StuckStates,
 };
 use crate::model::rules::{Leaf, TreeDescriptions};
 use crate::model::search::report::LivenessViolation;
@@ -45,6 +45,11 @@ impl LivenessProperty {
             LivenessProperty::Fixed { tree, .. } => label_of(expander, tree) & GOAL == 0,
             LivenessProperty::Formula { .. } => true,
         }
+    }
+
+    /// Returns whether a path without a loop can violate the property.
+    pub fn may_have_bad_prefix(&self) -> bool {
+        matches!(self, LivenessProperty::Formula { automaton, .. } if automaton.has_universal_state())
     }
 
     /// Returns the tree of a `Recoverable` property, unless its goal holds in the current state.
@@ -90,7 +95,8 @@ const INITIAL: u32 = 1;
 pub struct Subgraph {
     /// The number of the initial state among those of the model.
     initial: usize,
-    may_be_lasso: bool,
+    /// Whether the states of the walk may hold a lasso or a bad prefix.
+    checks_walk: bool,
     nodes: Vec<Node>,
     numbers: FastMap<Arc<[u64]>, u32>,
     /// The states of the walk, until they are queued.
@@ -104,9 +110,9 @@ pub struct Subgraph {
 }
 
 impl Subgraph {
-    pub fn new(initial: usize, states: &[Vec<u64>], may_be_lasso: bool) -> Subgraph {
+    pub fn new(initial: usize, states: &[Vec<u64>], checks_walk: bool) -> Subgraph {
         let nodes = vec![Node::default()];
-        let mut subgraph = Subgraph { initial, may_be_lasso, nodes, ..Subgraph::default() };
+        let mut subgraph = Subgraph { initial, checks_walk, nodes, ..Subgraph::default() };
         for words in states {
             subgraph.intern(words);
         }
@@ -182,7 +188,7 @@ impl Subgraph {
             // The search is nearly depth-first. A large one takes several states at once, to batch its queries.
             let count = 1 + (self.nodes.len() - self.walk.len()) / 64;
             self.queue = self.stack.split_off(self.stack.len().saturating_sub(count));
-        } else if self.may_be_lasso || !self.unmet_goals.is_empty() {
+        } else if self.checks_walk || !self.unmet_goals.is_empty() {
             self.max_nodes = 0;
             self.queue = std::mem::take(&mut self.walk);
             self.queue.retain(|&node| !self.nodes[node as usize].is_expanded);
@@ -293,8 +299,7 @@ impl NumberedGraph {
                     let tables = &trees.propositions[position];
                     let alphabet = &Alphabet { predicates, enabled: &tables.enabled, taken: &tables.taken };
                     let factors = Factors { graph, fairness, initial_count: 1, alphabet, automaton };
-                    let run = Product::build(factors, false, budget)?.find_accepted_run(budget)?;
-                    run.map(liveness::Counterexample::Run)
+                    liveness::check_formula(factors, 0, budget)?
                 }
             };
             if let Some(counterexample) = counterexample {
@@ -316,14 +321,17 @@ impl NumberedGraph {
                 (choices, Some(stem))
             }
             liveness::Counterexample::Run(run) => {
-                let (mut choices, mut from) = (Vec::new(), run.start);
-                for &(tree, to) in run.stem.iter().chain(&run.cycle) {
-                    choices.push(self.find_step(from, Some(tree), to));
-                    from = to;
-                }
-                (choices, Some(run.stem.len()))
+                (self.find_steps(run.start, &[&run.stem[..], &run.cycle].concat()), Some(run.stem.len()))
             }
+            liveness::Counterexample::Prefix(prefix) => (self.find_steps(prefix.start, &prefix.steps), None),
         }
+    }
+
+    /// Returns the choice of each step of a path, given its tree and its target.
+    fn find_steps(&self, mut from: u32, steps: &[(u32, u32)]) -> Vec<Choice> {
+        let find =
+            |&(tree, to): &(u32, u32)| self.find_step(std::mem::replace(&mut from, to), Some(tree), to);
+        steps.iter().map(find).collect()
     }
 
     /// Returns the steps of a shortest path to the first of `states`, and on through the others.

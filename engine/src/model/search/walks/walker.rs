@@ -289,12 +289,14 @@ impl<'a> Walker<'a> {
         }
         let unmet_goals: Vec<u32> =
             self.liveness_properties().iter().filter_map(|property| property.unmet_goal(expander)).collect();
-        if unmet_goals.is_empty() && !self.position.may_be_lasso {
+        let checks_walk = self.position.may_be_lasso
+            || self.liveness_properties().iter().any(LivenessProperty::may_have_bad_prefix);
+        if unmet_goals.is_empty() && !checks_walk {
             return Stage::Done;
         }
         let path = &self.position.path;
         let states = self.walks.list_states(snapshot, path);
-        let mut subgraph = Subgraph::new(path.initial, &states, self.position.may_be_lasso);
+        let mut subgraph = Subgraph::new(path.initial, &states, checks_walk);
         subgraph.search_for(unmet_goals, &self.position.words, self.plan.goal_search_states);
         Stage::CheckLiveness(Box::new(subgraph))
     }

@@ -68,6 +68,11 @@ class Policy:
         self._method_of: list[Method] = []
         self._trees: list[int] | None = None
 
+    @property
+    def cost(self) -> int:
+        """An estimate of the cost of all runs so far, in observations."""
+        return sum(method.tracked_cost + _RUN_COST * method.direct_runs for method in self.methods.values())
+
     def method_of(self, tree: int) -> Method:
         """Return the method of a tree."""
         if tree >= len(self._method_of):

@@ -16,6 +16,7 @@ from dscheck.checker.rules.slot import NOT_VIEWED, Function, Observation, Observ
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.slot_table import Slots
 
 
@@ -139,6 +140,9 @@ class SlotRun(Run):
     def touched(self) -> list[Place]:
         """Return every place that the run has written or updated."""
         return [*self._written, *self._pending]
+
+    def has_changed(self, owner: Node, name: str) -> bool:
+        return any(place.owner is owner and place.name == name for place in self.touched())
 
     def preload(self, results: Iterable[tuple[int, int]]) -> None:
         """Supply observation results in advance; they do not become part of the footprint."""

@@ -158,8 +158,8 @@ def _is_path(node: ast.expr) -> bool:
 
 
 def _find_attribute(node: ast.expr) -> str:
-    """Return the attribute that an expression reads, or of which it reads an entry."""
-    while isinstance(node, ast.Subscript):
+    """Return the attribute that an expression reads, or of which it reads an entry. A slice is no entry."""
+    while isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice):
         node = node.value
     return node.attr if isinstance(node, ast.Attribute) else ""
 

@@ -12,7 +12,7 @@ from enum import Enum
 from functools import cached_property
 from inspect import getattr_static, isfunction, ismodule, unwrap
 from types import FunctionType, GenericAlias, NoneType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from dscheck.checker.notation.marks import declared_in
 from dscheck.checker.notation.nodes import Node
@@ -130,10 +130,10 @@ class Method:
                 return self._infer_name(name)
             case ast.Attribute(attr=name):
                 return _agree([self._infer_member(cls, name) for cls in self.list_owner_classes(node)])
-            case ast.Subscript(value=inner, slice=index):
-                return (
-                    self.infer(inner) if isinstance(index, ast.Slice) else find_entry_type(self.infer(inner))
-                )
+            case ast.Subscript(value=inner, slice=ast.Slice()):
+                return _find_slice_type(self.infer(inner))
+            case ast.Subscript(value=inner):
+                return find_entry_type(self.infer(inner))
             case ast.Call(func=ast.Attribute(value=ast.Name("self"), attr="all" | "in_flight"), args=[kind]):
                 cls = self.find_global(kind)
                 return GenericAlias(list, cls) if isinstance(cls, type) else Any
@@ -205,6 +205,13 @@ class Method:
                         for one in options
                         if isinstance(one, ast.MatchValue)
                     )
+
+
+def _find_slice_type(hint: Any) -> Any:
+    """Return the type of a slice. It is that of the whole only if this allows any length, as a list does."""
+    origin = get_origin(hint) or hint
+    has_any_length = origin in (list, str, bytes) or (origin is tuple and get_args(hint)[1:] == (...,))
+    return hint if has_any_length else Any
 
 
 def _agree(types: list[Any]) -> Any:

@@ -7,6 +7,8 @@ from dataclasses import asdict, astuple, dataclass
 from typing import Annotated, Any, Final
 
 from dscheck._compat import aliases
+from dscheck._compat.reported_names import to_plain_json
+from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
 from dscheck.checker.search.request import PROPERTIES
@@ -172,7 +174,7 @@ class Proof(ModelOutcome):
 
     def to_json(self) -> dict[str, Any]:
         """Return the proof as JSON-compatible data, as described in docs/reference/proof-json.md."""
-        return {
+        data = {
             **self._header_json(PROOF),
             "properties": list(self.properties),
             "lemmas": list(self.lemmas),
@@ -191,6 +193,7 @@ class Proof(ModelOutcome):
                 "audited": self.audited,
             },
         }
+        return to_plain_json(data, self.origin.former_names)
 
 
 def _format_headline(proof: Proof) -> str:
@@ -198,6 +201,7 @@ def _format_headline(proof: Proof) -> str:
     if proof.verdict is Verdict.HOLDS:
         verb = "holds" if len(proof.properties) == 1 else "hold"
         scope = " within its bound" if proof.is_bounded else ""
+        scope += format_exceptions(proof.failed_advisory)
         return f"{proof.model} is proved: {join_with_and(proof.properties)} {verb} in every state{scope}"
     if proof.cti is not None:
         return f"{proof.model} is not proved: {_summarize_cti(proof.cti)}"

@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.catalogue import translate_names
-from dscheck.checker.notation.inheritance import list_advisory_properties
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
@@ -21,6 +20,7 @@ from dscheck.checker.search.diagnostics.accounting import (
 )
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.lint.mistakes import find_mistakes_in_source
+from dscheck.checker.search.omissions import FAILED_ADVISORY, may_fail
 from dscheck.checker.search.outcome import find_origin
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats, BoundedSearch
 from dscheck.checker.search.proof.domains import Domains
@@ -32,7 +32,7 @@ from dscheck.checker.search.proof.trace import build_cti_finding, build_cti_trac
 from dscheck.checker.search.request import model_parameters_first, resolve_model
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.trace import Trace
-from dscheck.common.account import Account, Exercise, Omission
+from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import ModelError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Budget, LimitReached, Limits, Progress, enforce_limits
@@ -119,7 +119,8 @@ class _Prover:
         self._properties = _select_properties(model, translate_names(type(model), request.properties))
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped: list[str] = []
-        self._advisory = list_advisory_properties(type(model)) if request.properties is None else []
+        self._failed: dict[str, str] = {}
+        """The advisory properties that were dropped, each with the reason."""
         self._surroundings = Surroundings(model)
         self._counters = InductionCounters()
         self._calls = self._audited = 0
@@ -174,22 +175,29 @@ class _Prover:
             if report.finding is None:
                 return report
             kind, tree, _ = report.finding
-            violated = self._system.instances[tree]
-            if kind != "always" or not self._drop_failed([violated.name]):
+            names, has_raised = [self._system.instances[tree].name], kind == "fault"
+            has_dropped = kind == "always" and self._drop_lemmas(names)
+            if not (has_dropped or self._drop_advisory(names, FAILED_ADVISORY, has_raised=has_raised)):
                 return report
             self._calls += self._system.python_calls
             self._prepare()
 
-    def _drop_failed(self, names: Collection[str]) -> bool:
-        """Drop advisory properties and, with Houdini, lemmas among `names`; return whether any was."""
+    def _drop_lemmas(self, names: Collection[str]) -> bool:
+        """With Houdini, drop the lemmas among `names`. Return whether there were any."""
         lemmas = [name for name in self._lemmas if name in names and self._request.houdini]
         self._dropped += lemmas
         self._lemmas = [name for name in self._lemmas if name not in lemmas]
-        kept = [name for name in self._properties if name not in names or name not in self._advisory]
-        has_dropped_property = 0 < len(kept) < len(self._properties)
-        if has_dropped_property:
-            self._properties = kept
-        return bool(lemmas) or has_dropped_property
+        return bool(lemmas)
+
+    def _drop_advisory(self, names: Collection[str], reason: str, *, has_raised: bool = False) -> bool:
+        """Drop the advisory properties among `names`. Return whether there were any."""
+        if self._request.properties is not None:
+            return False
+        failed = (name for name in self._properties if name in names)
+        dropped = [name for name in failed if may_fail(self._model, name, has_raised=has_raised)]
+        self._failed |= dict.fromkeys(dropped, reason)
+        self._properties = [name for name in self._properties if name not in dropped]
+        return bool(dropped)
 
     def _check_inductive_step(self) -> EncodedCti | None:
         """Return a CTI, if there is one. Try again after dropping violated lemmas or advisory properties."""
@@ -209,7 +217,8 @@ class _Prover:
                 self._report_progress,
             ).run()
             violated = {instances[tree].name for tree in cti.violated} if cti is not None else set()
-            if not self._drop_failed(violated):
+            has_dropped = self._drop_lemmas(violated)
+            if not (self._drop_advisory(violated, "advisory, and not inductive") or has_dropped):
                 return cti
 
     def _report_violation(self, report: Report) -> Proof:
@@ -253,6 +262,7 @@ class _Prover:
             properties=tuple(self._properties),
             lemmas=tuple(self._lemmas),
             dropped=tuple(self._dropped),
+            failed_advisory=tuple(self._failed),
             unchecked_properties=tuple(_list_unchecked(self._model, self._properties)),
             is_bounded=bool(self._model.declared("bound")),
             is_closed=self._is_closed,
@@ -276,16 +286,20 @@ class _Prover:
     def _build_account(self) -> Account:
         """Return the account. If the base case has no state within the bound, nothing was checked."""
         states = self._base_stats.states if self._base_stats is not None else 0
-        names = [f"{name} ({kind})" for name, kind in _list_unchecked(self._model, self._properties)]
+        unchecked = _list_unchecked(self._model, [*self._properties, *self._failed])
+        names = [f"{name} ({kind})" for name, kind in unchecked]
         remedy = "name the invariants to prove with --property, and check the rest with explore"
         is_selection = self._request.properties is not None
         omission = Omission(
             ", ".join(names), len(names), "not part of the proof", remedy, ignored=is_selection
         )
         left_out = [omission] if names else []
+        for name, reason in self._failed.items():
+            left_out.append(Omission(name, 1, reason, f"see the counterexample with --property {name}"))
         return Account(
             exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),
+            untested=() if self._properties else (Doubt("all its invariants are advisory, and failed"),),
             assumptions=(*describe_bounds(self._model), *describe_zero_budgets(self._model)),
         )
 

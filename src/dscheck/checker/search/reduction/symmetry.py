@@ -14,6 +14,7 @@ from math import factorial, prod
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck._engine import Report, Rules
+from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.marks import Declared, declared_in
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, MONITORED
 from dscheck.checker.notation.values import key
@@ -147,7 +148,7 @@ class SymmetryReduction:
         """Disable the reduction if the search fails with it. A real error recurs in the next attempt."""
         try:
             yield
-        except (NotSymmetric, HiddenState, CheckpointError, ClusterError):
+        except (NotSymmetric, HiddenState, CopyMismatch, CheckpointError, ClusterError):
             raise
         except Exception as error:
             if not self.classes:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def render_junit(result: Result) -> str:
-    """Return the file's text. An undecided search is an error, never a success."""
+    """Return the file's text. An undecided search is an error, unless it is one of clean random walks."""
     return render_suite(result.report(), _list_test_cases(result), result.model, result.seconds)
 
 
@@ -26,7 +26,7 @@ def _list_test_cases(result: Result) -> Iterator[Check]:
         yield Check(checked.name, problem, file=make_relative(checked.file), line=checked.line)
     if result.request.deadlock:
         yield Check("deadlock", _find_problem(result, "deadlock"))
-    is_inconclusive = result.verdict in (Verdict.UNDECIDED, Verdict.INVALID)
+    is_inconclusive = result.verdict in (Verdict.UNDECIDED, Verdict.INVALID) and not result.has_clean_walks
     yield Check("search", ("error", result.sentence()) if is_inconclusive else None, result.account.facts())
 
 

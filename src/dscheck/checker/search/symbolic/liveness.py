@@ -18,7 +18,7 @@ from dscheck.checker.search.temporal.liveness import (
     find_untested,
 )
 from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.liveness import explain_liveness, is_violating_lasso, iter_successors
+from dscheck.checker.traces.liveness import explain_liveness, is_violation, iter_successors
 
 if TYPE_CHECKING:
     from dscheck._engine import StateSet
@@ -147,7 +147,7 @@ def _build_violation(
     """Execute a counterexample in Python, and explain it. The steps after the first `loop` repeat."""
     system = reached.space.system
     path = reexecute(system, path)
-    assert loop is None or is_violating_lasso(system, tree, path, loop), "the lasso must be valid in Python"
+    assert loop is None or is_violation(system, tree, path, loop), "the lasso must be valid in Python"
     trace = replace(build_trace(system, path), loop=loop)
     return LivenessResult("violation", (), explain_liveness(system, tree, path, loop), trace)
 

@@ -92,6 +92,11 @@ def translate_negation(formula: Formula, propositions: Mapping[Atom, int]) -> Au
     return automaton
 
 
+def has_universal_state(automaton: Automaton) -> bool:
+    """Return whether some state accepts every continuation, so that a finite path can be a violation."""
+    return any(Transition(0, 0, state, 0) in transitions for state, transitions in enumerate(automaton))
+
+
 def _list_members(mask: int) -> Iterable[int]:
     """Yield the positions of the set bits, lowest first."""
     while mask:

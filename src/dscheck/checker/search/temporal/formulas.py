@@ -7,11 +7,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from dscheck._engine import accepts_only_by_prefixes
 from dscheck.checker.notation.formulas import FALSE, SPLIT_ADVICE, Atom, Compound, Formula, StepTest
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.search.temporal.automata import (
     Automaton,
     TooLarge,
+    has_universal_state,
     number_propositions,
     translate_negation,
 )
@@ -33,8 +35,9 @@ class FormulaQuestion:
     violations: Automaton
     witnesses: Automaton | None
     """Accepts the runs that meet the formula's premise. None if it has none and no @bound cut the search."""
-    is_complete: bool
-    """Whether no @bound has cut the search, so that every path starts a fair run."""
+    is_trigger_enough: bool
+    """Whether a finite path that meets the premise puts the formula to a test. It does for a safety formula,
+    and if no @bound has cut the search, so that every path starts a fair run."""
     predicates: list[tuple[int, int]]
     """The proposition and the tree of each condition."""
     enabled: list[int]
@@ -50,8 +53,15 @@ class FormulaEvidence(NamedTuple):
     """Some fair run meets its premise, if it has one."""
     has_trigger: bool
     """Some finite path meets its premise, if it has one."""
-    has_bad_prefix: bool
-    """Some finite path violates it, however it goes on. All fair continuations are then beyond the search."""
+
+
+class FormulaKinds(NamedTuple):
+    """The formulas that a finite path can violate: a bad prefix, as of `always(p)`."""
+
+    refutable: list[int]
+    """The trees of the instances that may have a bad prefix."""
+    safety: tuple[str, ...]
+    """The properties whose every violation has a bad prefix."""
 
 
 def fit_engine_to_formulas(model: Model, request: Request) -> Request:
@@ -72,10 +82,17 @@ def fit_engine_to_formulas(model: Model, request: Request) -> Request:
     return replace(request, engine="explicit", layers=None)
 
 
-def check_formula_sizes(system: System) -> None:
-    """Raise ModelError if a formula is too large. Call it before the search, which may take long."""
+def classify_formulas(system: System) -> FormulaKinds:
+    """Translate all formulas. Call it before the search, since it raises ModelError if one is too large."""
+    refutable: list[int] = []
+    is_safety: dict[str, bool] = {}
     for tree in system.trees(TEMPORAL):
-        _translate(system.instances[tree], bounded=False)
+        instance = system.instances[tree]
+        _, violations, _ = _translate(instance, bounded=False)
+        if has_universal_state(violations):
+            refutable.append(tree)
+        is_safety[instance.name] = is_safety.get(instance.name, True) and accepts_only_by_prefixes(violations)
+    return FormulaKinds(refutable, tuple(name for name in is_safety if is_safety[name]))
 
 
 def _translate(instance: Instance, *, bounded: bool) -> tuple[dict[Atom, int], Automaton, Automaton | None]:
@@ -112,7 +129,7 @@ def _drop_conclusions(formula: Formula) -> Formula:
 
 
 def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuestion:
-    """Return the question for an instance. The search must have finished, so that all steps are known."""
+    """Return the question for an instance. It covers the steps that the search has found so far."""
     propositions, violations, witnesses = _translate(system.instances[tree], bounded=bounded)
     from dscheck.checker.traces.formulas import find_condition_trees, find_matching_trees
 
@@ -123,8 +140,9 @@ def build_question(system: System, tree: int, *, bounded: bool) -> FormulaQuesti
             by_tree = tests.setdefault(atom.test, [0] * len(system.instances))
             for step in find_matching_trees(system, atom):
                 by_tree[step] |= proposition
+    is_trigger_enough = not bounded or accepts_only_by_prefixes(violations)
     return FormulaQuestion(
-        violations, witnesses, not bounded, predicates, tests.get("enabled", []), tests.get("taken", [])
+        violations, witnesses, is_trigger_enough, predicates, tests.get("enabled", []), tests.get("taken", [])
     )
 
 
@@ -163,8 +181,6 @@ def find_untested_formulas(system: System, evidence: Mapping[int, FormulaEvidenc
 
 def _explain_untested(property_name: str, instances: list[tuple[Instance, FormulaEvidence]]) -> str:
     for instance, entry in instances:
-        if entry.has_bad_prefix:
-            return f"a path violates {_name(instance)}, but no fair run that starts so stays within the bound"
         if entry.has_trigger and not entry.has_witness:
             return f"no fair run to which {_name(instance)} applies stays within the bound"
     if not any(entry.has_witness for _, entry in instances):

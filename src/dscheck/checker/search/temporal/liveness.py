@@ -1,6 +1,6 @@
 """Liveness checking on the explicit state graph: fair-cycle detection and goal reachability (AG EF).
 
-It runs after the search has found no safety violation.
+It runs after the search has found no violation. Only the check for bad prefixes also runs in its pauses.
 """
 
 from __future__ import annotations
@@ -97,34 +97,53 @@ def check_liveness(
         progress=progress,
     )
     unchecked = tuple(dict.fromkeys(system.instances[tree].name for tree in trees[report.holding_count :]))
-    if not report.trace:
-        return (
-            LivenessResult(report.stop, unchecked)
-            if unchecked
-            else _summarize(system, report, bounded=bounded)
-        )
+    if report.trace:
+        result = _explain_counterexample(system, trees[report.holding_count], report)
+        return result or LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
+    if unchecked:
+        return LivenessResult(report.stop, unchecked)
+    return _summarize(system, report, bounded=bounded)
+
+
+def check_prefixes(
+    system: System, search: Search, trees: list[int], *, seconds: float | None, memory: int | None
+) -> LivenessResult | None:
+    """Look for a bad prefix of these formulas, in a search that has stopped with "states".
+
+    Return None unless the search must end, because there is one or because of Ctrl-C.
+    """
+    formulas = [build_question(system, tree, bounded=False) for tree in trees]
+    report = search.find_bad_prefix(formulas, seconds=seconds, memory=memory)
+    if report.trace:
+        return _explain_counterexample(system, trees[report.holding_count], report)
+    if report.stop == "interrupted":
+        return LivenessResult(report.stop, list_liveness_properties(system))
+    return None
+
+
+def _explain_counterexample(system: System, tree: int, report: LivenessReport) -> LivenessResult | None:
+    """Return the result for the engine's counterexample; None if that exists only under the @view."""
+    from dscheck.checker.traces.from_engine import build_trace
+    from dscheck.checker.traces.liveness import complete_prefix, explain_liveness
+
     path, loop, rests_on_view = report.trace, None, False
     if report.cycle is not None:
         path, loop = [*path, *report.cycle], len(path) - 1
     if system.model.declared(VIEW):
         from dscheck.checker.search.reduction.view import confirm_path
 
-        if (confirmed := confirm_path(system, trees[report.holding_count], path, loop)) is None:
-            return LivenessResult("exhausted", unchecked, unconfirmed=unchecked[0])
+        if (confirmed := confirm_path(system, tree, path, loop)) is None:
+            return None
         path, loop = confirmed
-        rests_on_view = loop is None or not is_same_state(state_at(path, loop), state_at(path, -1))
-    from dscheck.checker.traces.from_engine import build_trace
-    from dscheck.checker.traces.liveness import explain_liveness
-
+        if loop is None:
+            rests_on_view = system.instances[tree].kind != TEMPORAL
+        else:
+            rests_on_view = not is_same_state(state_at(path, loop), state_at(path, -1))
+    elif loop is None:
+        path, loop = complete_prefix(system, tree, path)
     trace = replace(build_trace(system, path), loop=loop)
-    return LivenessResult(
-        "violation",
-        (),
-        explain_liveness(system, trees[report.holding_count], path, loop),
-        trace,
-        report.stuck,
-        rests_on_view=rests_on_view,
-    )
+    finding = explain_liveness(system, tree, path, loop)
+    return LivenessResult("violation", (), finding, trace, report.stuck, rests_on_view=rests_on_view)
 
 
 def _summarize(system: System, report: LivenessReport, *, bounded: bool) -> LivenessResult:

@@ -1,0 +1,189 @@
+"""The audit of a @view: a search for states that it merges although they behave differently.
+
+A view that forgets `synced` may merge two states that agree in every property and in their next views, and
+differ only two steps later. So the audit searches breadth-first from the merged states, without the view. The
+engine checks the states that it finds for violations and goals that the view has hidden. Python compares the
+nearest of them with the first state that had the same view. In a small model, that covers all states.
+In a large one, a random walk goes deeper.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import chain, takewhile
+from random import Random
+from typing import TYPE_CHECKING, Final
+
+from dscheck._engine import Search
+from dscheck.checker.notation.properties import NEED_FAIRNESS, TEMPORAL
+from dscheck.checker.rules.instances import STEPS, UNFAIR
+from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.traces.from_engine import diff_variables
+from dscheck.checker.traces.view_replay import evaluate_properties, iter_steps
+from dscheck.common.account import Doubt
+
+if TYPE_CHECKING:
+    from dscheck._engine import Report
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.reduction.quotient import Quotient
+    from dscheck.checker.rules.system import System
+    from dscheck.checker.search.request import Request
+    from dscheck.common.limits import Budget
+
+MAX_STATES: Final = 200_000
+"""The states that the engine searches without the view."""
+MAX_PYTHON_COST: Final = 50_000
+"""That search also ends once its Python runs cost this much more than those of the search with the view."""
+MAX_NEW_TREES: Final = 30
+"""It also ends once it has doubled the kinds of steps, as by new messages, and found this many more."""
+MAX_COMPARED_RUNS: Final = 5_000
+"""The runs of methods that Python spends on merged states, and again on the states that follow them."""
+_MIN_COMPARED_STATES: Final = 100
+_THOROUGH_FACTOR: Final = 10
+"""`--audit all` multiplies the limits by this, and compares every merged state."""
+_MAX_LISTED_VARIABLES: Final = 3
+_REMEDY: Final = "add what distinguishes them to the view"
+
+
+class ViewAudit:
+    """Looks for a state that behaves differently from the first state with its view."""
+
+    def __init__(
+        self, system: System, search: Search, quotient: Quotient, request: Request, budget: Budget
+    ) -> None:
+        self._system, self._search, self._quotient = system, search, quotient
+        self._request, self._budget = request, budget
+        self._factor = _THOROUGH_FACTOR if request.audit == "all" else 1
+        self._needs_fairness = bool(system.trees(*NEED_FAIRNESS))
+        self._has_formulas = bool(system.trees(TEMPORAL))
+
+    def find_doubt(self, report: Report) -> Doubt | None:
+        """Audit the view of the search that has ended with this report."""
+        name, merged = self._quotient.name, self._quotient.merged
+        if merged and self._quotient.is_always_none:
+            return Doubt(f"{name} returns None in every state", "return what identifies a state")
+        if self._request.audit == "none" or not merged:
+            return None
+        random = Random(self._request.seed)
+        merged = random.sample(merged, len(merged))
+        sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
+        if doubt := self._compare_all(map(self._search.state, sample)):
+            return doubt
+        unmerged, found = self._search_without_view(merged[: self._factor * MAX_STATES])
+        following = range(sum(found.stored[:1]), sum(found.stored))[: self._count_comparable()]
+        path = (state for _, _, state in found.trace)
+        is_complete = found.stop == "exhausted" and sum(found.stored) <= following.stop
+        walk = () if is_complete else self._walk(random)
+        if doubt := self._compare_all(chain(path, map(unmerged.state, following), walk)):
+            return doubt
+        # With a depth limit, the search from the merged states may simply have gone further.
+        if report.stop == "exhausted" and (hidden := self._describe_hidden(report, found)):
+            return Doubt(f"{name} merges states and so hides {hidden}", _REMEDY)
+        return None
+
+    def _count_comparable(self) -> int:
+        """Return the number of states that may be compared. Each needs a run of every tree."""
+        return max(_MIN_COMPARED_STATES, self._factor * MAX_COMPARED_RUNS // len(self._system.instances))
+
+    def _compare_all(self, states: Iterable[State]) -> Doubt | None:
+        in_time = takewhile(lambda _: not self._budget.is_expired, states)
+        return next(filter(None, map(self._compare, in_time)), None)
+
+    def _search_without_view(self, merged: list[int]) -> tuple[Search, Report]:
+        system, spec, request = self._system, self._system.spec, self._request
+        abstract = None if spec is None else (spec.rules, spec, spec.initial)
+        # A refinement is checked from its initial states on, so the search cannot start anywhere else.
+        starts = system.initial if spec else list(map(self._search.state, merged))
+        search = Search(system.rules, system, starts, spec=abstract, direct=system.direct)
+        max_cost = 2 * system.direct.policy.cost + self._factor * MAX_PYTHON_COST
+        max_trees = 2 * len(system.instances) + self._factor * MAX_NEW_TREES
+        count = len(starts)
+        while True:
+            report = search.breadth_first(
+                pause_states=count + count // 4 + 1,
+                seconds=self._budget.seconds_left,
+                memory=request.memory,
+                deadlock=request.deadlock,
+            )
+            if report.stop == "interrupted":
+                raise KeyboardInterrupt
+            count = sum(report.stored)
+            is_costly = system.direct.policy.cost >= max_cost or len(system.instances) >= max_trees
+            if is_costly or count >= self._factor * MAX_STATES or not report.is_paused:
+                return search, report
+
+    def _walk(self, random: Random) -> Iterator[State]:
+        """Yield the states of a random walk. It starts at a merged state, and again wherever it ends."""
+        successors: list[State] = []
+        for _ in range(_MIN_COMPARED_STATES):
+            state = random.choice(successors or [self._search.state(random.choice(self._quotient.merged))])
+            yield state
+            steps = self._list_steps(state) if self._quotient.is_within_bounds(state) else []
+            successors = [after for _, _, after in steps if not is_same_state(state, after)]
+
+    def _describe_hidden(self, report: Report, found: Report) -> str:
+        """Describe a violation or a goal that only the search without the view has found, if there is one."""
+        instances = self._system.instances
+        if found.finding is not None:
+            kind, tree, _ = found.finding
+            if kind == "fault":
+                return f"an exception in {instances[tree].label()}"
+            return "a deadlock" if kind == "deadlock" else "a violation"
+        goals = {instances[tree].name for tree, _ in found.reached}
+        goals -= {instances[tree].name for tree, _ in report.reached}
+        return f"a state that reaches the goal {min(goals)}" if goals else ""
+
+    def _list_steps(self, state: State) -> list[EngineStep]:
+        return list(iter_steps(self._system, state, self._system.trees(*STEPS)))
+
+    def _compare(self, state: State) -> Doubt | None:
+        system, quotient = self._system, self._quotient
+        number = quotient.representatives.get(quotient.view_of(state))
+        if number is None or not quotient.is_within_bounds(state):
+            return None
+        first = self._search.state(number)
+        if is_same_state(state, first):
+            return None
+        results, expected = evaluate_properties(system, state), evaluate_properties(system, first)
+        if trees := [tree for tree, result in results.items() if result != expected[tree]]:
+            return self._describe(first, state, f"{system.instances[trees[0]].label()} differs")
+        steps, first_steps = self._list_steps(state), self._list_steps(first)
+        mine, theirs = self._summarize(state, steps), self._summarize(first, first_steps)
+        if trees := [(mine | theirs)[outcome] for outcome in mine.keys() ^ theirs.keys()]:
+            return self._describe(first, state, f"the step {system.instances[min(trees)].label()} differs")
+        if failed := set(self._iter_violated(state, steps)) ^ set(self._iter_violated(first, first_steps)):
+            return self._describe(first, state, f"{system.instances[min(failed)].label()} differs")
+        return None
+
+    def _iter_violated(self, state: State, steps: list[EngineStep]) -> Iterator[int]:
+        """Yield the step properties and the refinement mapping that one of these steps violates."""
+        system, spec = self._system, self._system.spec
+        successors = [after for _, _, after in steps]
+        for tree in system.trees("every_step"):
+            if not all(system.check_step(tree, state, after)[0] for after in successors):
+                yield tree
+        if spec is not None and successors:
+            start = system.abstract_state(state)
+            allowed = [start, *(after for _, _, after in iter_steps(spec, start, spec.trees(*STEPS)))]
+            for abstract in map(system.abstract_state, successors):
+                if not any(is_same_state(abstract, other) for other in allowed):
+                    yield from system.trees("refines")[:1]
+
+    def _summarize(self, state: State, steps: list[EngineStep]) -> dict[Hashable, int]:
+        """Return the outcomes of the steps from a state, each with the tree of a step that has it.
+
+        An outcome is the successor's view. Fairness and formulas also depend on which step is taken, and on
+        whether it stutters; if they are checked, both are part of the outcome.
+        """
+        outcomes: dict[Hashable, int] = {}
+        for tree, _, after in steps:
+            is_fair = self._needs_fairness and self._system.instances[tree].fairness != UNFAIR
+            step = (tree, is_same_state(state, after)) if is_fair or self._has_formulas else None
+            outcomes[self._quotient.view_of(after), step] = tree
+        return outcomes
+
+    def _describe(self, first: State, second: State, difference: str) -> Doubt:
+        changes = list(diff_variables(self._system, first, second))[:_MAX_LISTED_VARIABLES]
+        values = ", ".join(f"{change.variable} is {change.before} or {change.after}" for change in changes)
+        reason = f"{self._quotient.name} merges states in which {difference}"
+        return Doubt(f"{reason} ({values})" if values else reason, _REMEDY)
