@@ -77,8 +77,9 @@ list_missing() {
     done
 }
 
+# Sets the array `missing`, and exits if those packages cannot be installed.
 require_installable() {
-    local missing=($(list_missing "$@"))
+    missing=($(list_missing "$@"))
     if ((${#missing[@]})) && ! { ((EUID == 0)) && command -v apt-get >/dev/null; }; then
         echo "these Debian packages are missing: ${missing[*]}. Install them, or run this script as root on Debian." >&2
         exit 2
@@ -87,7 +88,6 @@ require_installable() {
 
 packages() {
     require_installable "$@"
-    local missing=($(list_missing "$@"))
     ((${#missing[@]})) || return 0
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
@@ -109,6 +109,7 @@ types() {
 }
 
 engine() {
+    renice -n 19 -p "$BASHPID" >/dev/null # so it uses the core that the build and the quick tests leave idle
     cd engine
     PYO3_PYTHON=$(python3 -c 'import sys; print(sys.executable)')
     LD_LIBRARY_PATH=$(python3 -c 'import sysconfig; print(sysconfig.get_config_var("LIBDIR"))')

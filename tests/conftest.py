@@ -1,6 +1,7 @@
 """Settings for all tests.
 
-Tests run in one process per core; files named on the command line run in this process, for debuggers.
+Tests run in one process per core. Files that are named on the command line run in this process, for
+debuggers, and so do the quick tests on a small machine.
 tiers.py selects the tests. Without `--thorough`, a test tries a tenth of its generated examples.
 
 Hypothesis generates the same examples in every run, so a failure is reproducible.  To look for new ones:
@@ -43,6 +44,9 @@ os.environ["DSCHECK_PROGRESS"] = "0"
 os.environ["COLUMNS"] = ""
 """A width from the developer's shell, or from readline, would wrap the output that tests match."""
 
+MIN_CORES_FOR_QUICK_WORKERS = 4
+"""Each worker imports all tests and fills its own caches. On two cores, that takes back most of the gain."""
+
 GARBAGE_THRESHOLD = 10_000
 """Allocations between two runs of the garbage collector. Python 3.11 has 700."""
 
@@ -66,9 +70,11 @@ def pytest_collection() -> Iterator[None]:
 
 
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
-    """Use no workers for named files (starting them takes longer) or for debugging."""
+    """Use no workers where starting them takes about as long as they save, or for debugging."""
     are_files = all(Path(name.partition("::")[0]).is_file() for name in config.args)
-    return 0 if are_files or config.option.trace or config.option.capture == "no" else None
+    is_quick = not (config.getoption("ci") or config.getoption("thorough"))
+    is_short = are_files or (is_quick and (os.cpu_count() or 1) < MIN_CORES_FOR_QUICK_WORKERS)
+    return 0 if is_short or config.option.trace or config.option.capture == "no" else None
 
 
 @pytest.fixture(scope="session")

@@ -37,7 +37,7 @@ def test_the_engine_is_compiled_in() -> None:
     assert engine in ("_engine.abi3.so", "_engine.pyd")
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_top_level_symlinks_are_never_imported(tmp_path: Path) -> None:
     """Every module can be imported outside the checkout, and none is loaded through a top-level symlink."""
     names = [

@@ -153,7 +153,7 @@ def paths(data, path=()):
             yield from paths(data[key], (*path, key))
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_no_wrong_field_crashes_a_replay(result, tmp_path):
     intact, file = json.loads(result), tmp_path / "result.json"
     used = [path for path in paths(intact) if path and path[0] in ("model", "finding", "trace", "request")]

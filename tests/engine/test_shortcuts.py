@@ -161,6 +161,7 @@ class Switches(Ratchet):
         spec.position = self.position
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "steps"), [("is_early", LATE + 1), ("never_slips", LATE + 2), ("ratchet", LATE + 2)]

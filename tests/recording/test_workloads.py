@@ -98,7 +98,7 @@ def test_skip_locked_dequeues_no_job_twice(name: str, url: UrlLookup, tmp_path: 
     assert record_and_verify(tmp_path, url(name), name, "queue", "read-committed") is Verdict.HOLDS
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_seed_reproduces_the_operations(tmp_path: Path) -> None:
     numbers, workload = count(), load_workload_class("append")(4, skew=1.0, longest=6)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import pytest
 
@@ -495,6 +495,38 @@ def test_a_difference_that_shows_only_steps_later_is_found(
     result = explore(type("Claiming", (Uploads,), {"claim": member}), delay=6)
     assert result.verdict is Verdict.UNDECIDED
     assert doubt in result.sentence()
+
+
+class Corner(Model):
+    """The view hides two counters. They are stuck at one pair of values, far from the first states."""
+
+    x: int = var(0)
+    y: int = var(0)
+    done: bool = var(False)
+
+    @action
+    def step(self, kind: Literal["x", "y", "finish"]) -> None:
+        require((self.x, self.y) != (5, 6))
+        self.x, self.y = (self.x + (kind == "x")) % 8, (self.y + (kind == "y")) % 8
+        self.done |= kind == "finish"
+
+    @view
+    def flag(self) -> bool:
+        return self.done
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        recoverable(lambda m: m.done),
+        temporal(lambda m: always(lambda: (m.x, m.y) != (5, 6))),
+    ],
+)
+def test_the_liveness_of_a_small_model_is_checked_without_the_view(claim, monkeypatch) -> None:
+    monkeypatch.setattr(view_audit, "MAX_PYTHON_COST", 100_000)
+    monkeypatch.setattr(view_audit.ViewAudit, "_compare", lambda *_: None)
+    result = explore(type("Claiming", (Corner,), {"claim": claim}), deadlock=False)
+    assert "is undecided: @view flag merges states and so hides a violation of claim" in result.sentence()
 
 
 def test_a_violation_beyond_the_depth_is_no_fault_of_the_view() -> None:

@@ -94,7 +94,7 @@ def test_an_anomaly_shrinks_to_few_operations(datatype: str, anomaly: str, minim
     assert len(find(histories(datatype, anomaly=anomaly), lambda _: True)) == minimum
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_a_failing_test_shows_the_history() -> None:
     @given(histories("queue", anomaly="duplicate"))
     def fails(history: History) -> None:

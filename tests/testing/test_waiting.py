@@ -91,6 +91,7 @@ ASYNCIO_CLASSES = {
 }
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cancel", [False, True])
 @pytest.mark.parametrize("name", ASYNCIO_CLASSES)
 def test_class_of_asyncio_passes(name, cancel):
@@ -101,6 +102,7 @@ def test_class_of_asyncio_passes(name, cancel):
     assert_passes(create, 10, first, cancel=cancel, seconds=1)
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_waiting_passes(name):
     create, options = CORRECT[name]

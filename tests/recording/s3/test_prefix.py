@@ -23,6 +23,7 @@ def test_requests_stay_below_the_folder(store: Store) -> None:
         assert request.method == "GET" if name is None else re.match(r"app/dscheck_[0-9a-f]{8}/", name)
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("processes", [1, 2])
 def test_ctrl_c_removes_the_objects(store: Store, processes: int) -> None:
     options = ("--for", "1h", "--processes", processes)

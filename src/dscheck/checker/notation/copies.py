@@ -14,15 +14,12 @@ from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from copy import deepcopy
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from dscheck.checker.notation.introspection import NodeCopy, Ranked, rebuild
 from dscheck.checker.notation.run import Collection, Place, Run, current_run, require_run
 from dscheck.common.errors import ModelError
 from dscheck.common.user_frames import is_user_code
-
-if TYPE_CHECKING:
-    from dscheck.checker.notation.variables import Variable
 
 uses_live_copies: ContextVar[bool] = ContextVar("copies of nodes are live", default=False)
 
@@ -31,7 +28,7 @@ class CopyMismatch(ModelError):  # noqa: N818 - the model is not wrong
     """A checkpoint from before snapshots existed does not fit the kind of copies that is in use."""
 
 
-def copy_node(node: Any, variables: Mapping[str, Variable], *, is_deep: bool) -> Any:
+def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> Any:
     """Implement `Node.__copy__` and `Node.__deepcopy__`. It counts frames, so only they may call it."""
     run = current_run()
     if run is None or node.layout.model.in_setup or not _is_requested_by_model():
@@ -39,7 +36,7 @@ def copy_node(node: Any, variables: Mapping[str, Variable], *, is_deep: bool) ->
     run.note_copy()
     original = node._original if isinstance(node, NodeCopy) else node
     if uses_live_copies.get():
-        return _make_live_copy(original, variables, run)
+        return node if isinstance(node, NodeCopy) else _make_live_copy(node, tuple(variables), run)
     node_class: type = type(original)
     copied: Any = object.__new__(_copy_class(node_class))
     attributes = vars(copied)
@@ -50,29 +47,35 @@ def copy_node(node: Any, variables: Mapping[str, Variable], *, is_deep: bool) ->
     return copied
 
 
-def _make_live_copy(node: Any, variables: Mapping[str, Variable], copying_run: Run) -> Any:
+def _make_live_copy(node: Any, names: tuple[str, ...], run: Run) -> Any:
     """Return a copy that forwards to its node, and notes in the run which variables must not change."""
-
-    def read(name: str, _: object) -> Any:
-        run = require_run(name)
-        if run is not copying_run:  # it comes from `before(...)`
-            run.has_stale_copy = True
-        elif variables[name].holds_value:
-            run.has_stale_copy |= run.has_changed(node, name)
-        else:  # a container may be changed and read later
-            run.shared_containers |= {(node, name)}
-        return getattr(node, name)
-
-    def write(name: str, value: Any) -> None:
-        require_run(name).has_stale_copy = True
-        setattr(node, name, value)
-
     node_class: type = type(node)
-    members = {name: property(partial(read, name)) for name in variables}
-    copied: Any = object.__new__(type(node_class)(node_class.__name__, (_copy_class(node_class),), members))
-    writers = {name: partial(write, name) for name in variables}
-    vars(copied).update(vars(node), _original=node, _plain_writers=writers)
+    copied: Any = object.__new__(_live_copy_class(node_class, names))
+    writers = {name: partial(_write_live_copy, name, copied) for name in names}
+    vars(copied).update(vars(node), _original=node, _run=run, _plain_writers=writers)
     return copied
+
+
+@cache
+def _live_copy_class(cls: type, names: tuple[str, ...]) -> type:
+    readers = {name: property(partial(_read_live_copy, name)) for name in names}
+    return type(cls)(cls.__name__, (_copy_class(cls),), readers)
+
+
+def _read_live_copy(name: str, copied: Any) -> Any:
+    run, node = require_run(name), copied._original
+    if run is not copied._run:  # one of the two runs is that of `before(...)`
+        run.has_stale_copy = copied._run.has_stale_copy = True
+    elif getattr(type(node), name).holds_value:
+        run.has_stale_copy |= run.has_changed(node, name)
+    else:  # a container may be changed and read later
+        run.shared_containers |= {(node, name)}
+    return getattr(node, name)
+
+
+def _write_live_copy(name: str, copied: Any, value: Any) -> None:
+    require_run(name).has_stale_copy = True
+    setattr(copied._original, name, value)
 
 
 def check_live_copies(run: Run) -> None:

@@ -69,6 +69,10 @@ class Slots:
         """Return whether `place` has a slot; if not, it holds its value number 0 in every state."""
         return place in self._slots
 
+    def count_values(self) -> int:
+        """Return the number of values that the slots have had so far, in sum."""
+        return sum(len(slot.values) for slot in self._slots.values())
+
     def __getitem__(self, place: Place) -> Slot:
         """Return the slot of a declared place, allocating it at the first use."""
         return self._slots.get(place) or self.allocate(place)

@@ -3,21 +3,22 @@
 A view that forgets `synced` may merge two states that agree in every property and in their next views, and
 differ only two steps later. So the audit searches breadth-first from the merged states, without the view. The
 engine checks the states that it finds for violations and goals that the view has hidden. Python compares the
-nearest of them with the first state that had the same view. In a small model, that covers all states.
-In a large one, a random walk goes deeper.
+nearest of them with the first state that had the same view, and a random walk goes deeper. If the search
+ends, the model is small, and its liveness is checked without the view too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import chain, takewhile
 from random import Random
 from typing import TYPE_CHECKING, Final
 
 from dscheck._engine import Search
-from dscheck.checker.notation.properties import NEED_FAIRNESS, TEMPORAL
+from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
 from dscheck.checker.rules.instances import STEPS, UNFAIR
 from dscheck.checker.rules.slot import State, is_same_state
+from dscheck.checker.search.temporal.liveness import check_liveness
 from dscheck.checker.traces.from_engine import diff_variables
 from dscheck.checker.traces.view_replay import evaluate_properties, iter_steps
 from dscheck.common.account import Doubt
@@ -32,10 +33,12 @@ if TYPE_CHECKING:
 
 MAX_STATES: Final = 200_000
 """The states that the engine searches without the view."""
-MAX_PYTHON_COST: Final = 50_000
+MAX_PYTHON_COST: Final = 300_000
 """That search also ends once its Python runs cost this much more than those of the search with the view."""
+MAX_NEW_VALUES: Final = 2_000
+"""It also ends once it has doubled the values of the variables, as by a counter, and found this many more."""
 MAX_NEW_TREES: Final = 30
-"""It also ends once it has doubled the kinds of steps, as by new messages, and found this many more."""
+"""The same for the kinds of steps, which grow with new messages."""
 MAX_COMPARED_RUNS: Final = 5_000
 """The runs of methods that Python spends on merged states, and again on the states that follow them."""
 _MIN_COMPARED_STATES: Final = 100
@@ -69,7 +72,9 @@ class ViewAudit:
         sample = merged if self._request.audit == "all" else merged[: self._count_comparable()]
         if doubt := self._compare_all(map(self._search.state, sample)):
             return doubt
-        unmerged, found = self._search_without_view(merged[: self._factor * MAX_STATES])
+        # A refinement is checked from its initial states on, so the search cannot start anywhere else.
+        starts = map(self._search.state, merged[: self._factor * MAX_STATES])
+        unmerged, found = self._search_without_view(self._system.initial if self._system.spec else [*starts])
         following = range(sum(found.stored[:1]), sum(found.stored))[: self._count_comparable()]
         path = (state for _, _, state in found.trace)
         is_complete = found.stop == "exhausted" and sum(found.stored) <= following.stop
@@ -77,9 +82,12 @@ class ViewAudit:
         if doubt := self._compare_all(chain(path, map(unmerged.state, following), walk)):
             return doubt
         # With a depth limit, the search from the merged states may simply have gone further.
-        if report.stop == "exhausted" and (hidden := self._describe_hidden(report, found)):
-            return Doubt(f"{name} merges states and so hides {hidden}", _REMEDY)
-        return None
+        if report.stop != "exhausted":
+            return None
+        hidden = self._describe_hidden(report, found)
+        if not hidden and found.stop == "exhausted" and self._system.trees(*LIVENESS):
+            hidden = self._describe_hidden_liveness()
+        return Doubt(f"{name} merges states and so hides {hidden}", _REMEDY) if hidden else None
 
     def _count_comparable(self) -> int:
         """Return the number of states that may be compared. Each needs a run of every tree."""
@@ -89,14 +97,14 @@ class ViewAudit:
         in_time = takewhile(lambda _: not self._budget.is_expired, states)
         return next(filter(None, map(self._compare, in_time)), None)
 
-    def _search_without_view(self, merged: list[int]) -> tuple[Search, Report]:
+    def _search_without_view(self, starts: Sequence[State]) -> tuple[Search, Report]:
         system, spec, request = self._system, self._system.spec, self._request
         abstract = None if spec is None else (spec.rules, spec, spec.initial)
-        # A refinement is checked from its initial states on, so the search cannot start anywhere else.
-        starts = system.initial if spec else list(map(self._search.state, merged))
         search = Search(system.rules, system, starts, spec=abstract, direct=system.direct)
-        max_cost = 2 * system.direct.policy.cost + self._factor * MAX_PYTHON_COST
-        max_trees = 2 * len(system.instances) + self._factor * MAX_NEW_TREES
+        extras = MAX_PYTHON_COST, MAX_NEW_VALUES, MAX_NEW_TREES
+        limits = [
+            2 * used + self._factor * extra for used, extra in zip(self._measure(), extras, strict=True)
+        ]
         count = len(starts)
         while True:
             report = search.breadth_first(
@@ -108,9 +116,14 @@ class ViewAudit:
             if report.stop == "interrupted":
                 raise KeyboardInterrupt
             count = sum(report.stored)
-            is_costly = system.direct.policy.cost >= max_cost or len(system.instances) >= max_trees
+            is_costly = any(used >= limit for used, limit in zip(self._measure(), limits, strict=True))
             if is_costly or count >= self._factor * MAX_STATES or not report.is_paused:
                 return search, report
+
+    def _measure(self) -> tuple[int, int, int]:
+        """Return the cost of the Python runs so far, and the numbers of values and of trees."""
+        system = self._system
+        return system.direct.policy.cost, system.encoding.slots.count_values(), len(system.instances)
 
     def _walk(self, random: Random) -> Iterator[State]:
         """Yield the states of a random walk. It starts at a merged state, and again wherever it ends."""
@@ -132,6 +145,24 @@ class ViewAudit:
         goals = {instances[tree].name for tree, _ in found.reached}
         goals -= {instances[tree].name for tree, _ in report.reached}
         return f"a state that reaches the goal {min(goals)}" if goals else ""
+
+    def _describe_hidden_liveness(self) -> str:
+        """Check liveness without the view, in a model that is known to be small; describe a violation."""
+        search, report = self._search_without_view(self._system.initial)
+        if report.stop != "exhausted":
+            return ""
+        result = check_liveness(
+            self._system,
+            search,
+            bounded=report.pruned > 0,
+            seconds=self._budget.seconds_left,
+            memory=self._request.memory,
+            progress=None,
+        )
+        if result.stop == "interrupted":
+            raise KeyboardInterrupt
+        name = result.finding.name if result.finding else result.unconfirmed
+        return f"a violation of {name}" if name else ""
 
     def _list_steps(self, state: State) -> list[EngineStep]:
         return list(iter_steps(self._system, state, self._system.trees(*STEPS)))
