@@ -722,6 +722,7 @@ class Reader:
                 of the start of each error's source text. Transactions have none.
             notes: (line, phase, name, code of the detail, position, time) tuples.
             long_names: Whether transactions use "read" and "write" rather than "r" and "w".
+            echoed: One byte per row, which is 1 if the result was cleared as an echo; or empty.
             is_set: Whether the operations are set operations.
             unordered: Whether only completions were recorded.
             doubts: Warnings about how the input was interpreted.

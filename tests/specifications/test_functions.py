@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from dscheck import Specification, Verdict, verify
+from dscheck import Specification, Verdict, read, verify
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, reader, writer
@@ -134,6 +134,40 @@ def test_a_step_that_checks_the_result_of_a_writer_gets_it(
     assert result.verdict is verdict
     assert "not checked" not in str(result)
     assert ("`spend 2 -> 6` (line 3) is impossible" in str(result)) is (verdict is Verdict.VIOLATED)
+
+
+class Swap(Specification):
+    """`add` has the name of a built-in write. It returns the old value, which may equal its argument."""
+
+    name = "swap"
+    functions = ("add",)
+
+    def initial(self):
+        return None
+
+    def step(self, state, call):
+        return call.argument if call.returned(state) else REFUSED
+
+
+class DeclaredSwap(Swap):
+    declarations = (writer("add"),)
+
+
+@pytest.mark.parametrize("model", [Swap, DeclaredSwap])
+@pytest.mark.parametrize("source", ["file", "history", "two files"])
+@pytest.mark.parametrize(("last", "verdict"), [(1, Verdict.HOLDS), (2, Verdict.VIOLATED)])
+def test_a_result_that_looks_like_an_echo_reaches_the_step(model, source, last, verdict, tmp_path) -> None:
+    lines = [
+        json.dumps(
+            {"process": n, "f": "add", "argument": new, "result": old, "call": 2 * n, "return": 2 * n + 1}
+        )
+        for n, (new, old) in enumerate([(1, None), (1, 1), (2, last)])
+    ]
+    files = [tmp_path / "a.jsonl", tmp_path / "b.jsonl"][: 2 if source == "two files" else 1]
+    for number, file in enumerate(files):
+        file.write_text("".join(f"{line}\n" for line in lines[number :: len(files)]))
+    history = read(files[0]) if source == "history" else files
+    assert verify(history, model=model()).verdict is verdict
 
 
 def test_a_step_that_expects_no_result_still_gets_none() -> None:

@@ -165,12 +165,19 @@ def test_times_in_different_named_zones_are_not_sorted():
     for later in ("02:10:00 CET", "01:10:00 UTC"):
         with pytest.raises(DscheckError, match="only some are in CEST"):
             check("02:50:00 CEST", later)
-    for first, second in (("WIB", "NPT"), ("Asia/Tokyo", "UTC"), ("+03", "-02"), ("ChST", "")):
+    names = ("WIB", "NPT"), ("Asia/Tokyo", "UTC"), ("+03", "-02"), ("ChST", ""), ("2025 CET", "2025 UTC")
+    for first, second in (*names, ("Central European Time", "Central Standard Time")):
         with pytest.raises(DscheckError, match="only some are in"):
             check(f"02:10:00 {first}", f"02:50:00 {second}")
-    for offset in (" GMT+2", " UTC+02:00", "+02"):
+    for offset in (" GMT+2", " UTC+02:00", "+02", " (UTC+02:00)", " 2025 +0200", ":123 +0200"):
         assert check(f"02:50:00{offset}", "01:10:00 UTC") is HOLDS
         assert check("01:10:00 UTC", f"02:50:00{offset}") is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("zone", "is_assumed"), [("", False), ("Z", True), ("+00:00", True)])
+def test_a_time_without_a_zone_among_others_is_an_assumption(zone, is_assumed):
+    logs = [work(at="2025-10-26 02:10:00")], [stop(at=f"2025-10-26T02:50:00{zone}")]
+    assert ("without a zone are in UTC" in str(follow(Pool, *logs, order_by="at"))) is is_assumed
 
 
 @pytest.mark.parametrize(

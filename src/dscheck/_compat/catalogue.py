@@ -222,8 +222,8 @@ def translate_name(model: type, name: str) -> str:
 
 
 def translate_names(model: type, names: Iterable[str] | None) -> tuple[str, ...] | None:
-    """Translate a selection of properties. None, which selects all, stays None."""
-    return None if names is None else tuple(translate_name(model, str(name)) for name in names)
+    """Translate a selection of properties, and drop repetitions. None, which selects all, stays None."""
+    return None if names is None else tuple(dict.fromkeys(translate_name(model, str(one)) for one in names))
 
 
 def translate_words(model: type, text: str) -> str:

@@ -259,6 +259,8 @@ class History:
     A reader sets it last. From then on, a change to the history must also go through `change_versioned`, as
     in `with_account`, or drop this field.
     """
+    echoed: npt.NDArray[np.bool_] | None = None
+    """A mask of the results that the reader has cleared because they repeat the argument, if any."""
 
     def __len__(self) -> int:
         return len(self.process)

@@ -83,14 +83,17 @@ fn implies_keys(columns: &Columns, declared: &DeclaredFunctions) -> bool {
 ///
 /// A result such as a rank or a new sum may equal the argument by coincidence, so only the functions in
 /// `declared.echoing` lose their results. A boolean is never treated as an echo.
-pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunctions) {
+///
+/// Returns a byte for each row, which is 1 if its result was cleared.
+pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunctions) -> Vec<u8> {
     let mark_functions = |names: &[String]| -> Vec<bool> {
         columns.functions.iter().map(|name| names.contains(name)).collect()
     };
     let takes_no_argument = mark_functions(&declared.jepsen_reads);
     let may_echo = mark_functions(&declared.echoing);
     let drops_arguments = jepsen && !reads_name_keys(columns, &takes_no_argument);
-    for row in 0..columns.process.len() {
+    let mut echoed = vec![0; columns.process.len()];
+    for (row, is_echo) in echoed.iter_mut().enumerate() {
         let (function, result) = (columns.function[row] as usize, columns.result[row]);
         if takes_no_argument[function] {
             let argument = columns.argument[row];
@@ -99,8 +102,10 @@ pub fn drop_echoes(columns: &mut Columns, jepsen: bool, declared: &DeclaredFunct
         } else if may_echo[function] && result == columns.argument[row] {
             let is_boolean = matches!(columns.pool.atom_of(result), Some((BOOL, _)));
             columns.result[row] = if is_boolean { result } else { NIL };
+            *is_echo = u8::from(columns.result[row] != result);
         }
     }
+    echoed
 }
 
 /// Returns whether the arguments of the reads may be keys, as in `get "k"` beside `put ["k" 1]`.

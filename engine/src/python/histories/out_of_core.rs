@@ -81,13 +81,12 @@ fn restore_records<'py>(
     if paired {
         split_keys(&mut columns, true, &declared).map_err(to_python_error)?;
     }
-    if !exact {
-        drop_echoes(&mut columns, jepsen, &declared);
-    }
+    let echoed = if exact { Vec::new() } else { drop_echoes(&mut columns, jepsen, &declared) };
     if is_set {
         convert_set_reads(&mut columns);
     }
     let dict = columns_to_dict(py, columns)?;
+    dict.set_item("echoed", echoed)?;
     dict.set_item("back_to_back", back_to_back)?;
     Ok(dict)
 }

@@ -150,19 +150,21 @@ impl Reader {
                 columns = Columns { warnings: columns.warnings, final_lines: columns.final_lines, ..sample };
             }
             let paired = jepsen && split_keys(&mut columns, is_tagged, declared)?;
-            let mut is_set = false;
+            let (mut is_set, mut echoed) = (false, Vec::new());
             if !exact {
-                drop_echoes(&mut columns, jepsen, declared);
+                echoed = drop_echoes(&mut columns, jepsen, declared);
                 is_set = convert_set_reads(&mut columns);
                 convert_micro_op_sets(&mut columns);
             }
-            Ok((columns, long_names, is_set, paired, skipped))
+            Ok((columns, long_names, is_set, paired, skipped, echoed))
         };
-        let (columns, long_names, is_set, paired, skipped) = py.detach(work).map_err(to_python_error)?;
+        let (columns, long_names, is_set, paired, skipped, echoed) =
+            py.detach(work).map_err(to_python_error)?;
         let dict = columns_to_dict(py, columns)?;
         dict.set_item("long_names", long_names)?;
         dict.set_item("is_set", is_set)?;
         dict.set_item("paired", paired)?;
+        dict.set_item("echoed", echoed)?;
         dict.set_item("skipped", (skipped.fields, skipped.lines, skipped.events))?;
         dict.set_item("drained", drained)?;
         Ok(dict)

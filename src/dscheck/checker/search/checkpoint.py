@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final
 
-from dscheck._compat.catalogue import list_class_names, translate_name
+from dscheck._compat.catalogue import list_class_names, translate_names
 from dscheck._engine import ModelChanged
 from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
@@ -110,7 +110,7 @@ class Checkpoint:
             search["model"] = model.__name__
         for names in (search.get("properties"), self._manifest.get("failed_properties")):
             if isinstance(names, list):
-                names[:] = [translate_name(model, str(name)) for name in names]
+                names[:] = translate_names(model, names) or ()
 
     def _restore_revision(self, model: Model) -> Model:
         # Release 0.2.0 counted the corrections of each model, and 0.1.0 had none.

@@ -61,6 +61,7 @@ def normalise_results(
     kinds = list_result_kinds(specification)
     if keeps_acknowledgements:
         kinds = {name: kind for name, kind in kinds.items() if kind is not ResultKind.ACKNOWLEDGEMENT}
+        history = restore_echoes(history)
     if not kinds:
         return history, ()
     datatype = "" if is_own(specification) else specification.name
@@ -104,6 +105,13 @@ def normalise_results(
             left_out.append(_describe_unchecked(history, datatype, function, rows))
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(warnings)
+
+
+def restore_echoes(history: History) -> History:
+    """Put back the results that the reader has cleared because they repeat the argument."""
+    if history.echoed is None:
+        return history
+    return replace(history, result=np.where(history.echoed, history.argument, history.result), echoed=None)
 
 
 def _encode_meanings(

@@ -89,6 +89,7 @@ def build_history(
     """Build the history of a parsed file. Raises HistoryError if it has no operations."""
     if not columns["process"]:
         raise HistoryError("the history has no operations", file=path)
+    echoed = np.frombuffer(columns.get("echoed", b""), np.bool_)
     history = History(
         process=_as_int64(columns["process"]),
         function=np.frombuffer(columns["function"], np.uint16),
@@ -108,6 +109,7 @@ def build_history(
         begin_stamp=_as_int64(columns["begin_stamp"]) if columns["begin_stamp"] else None,
         commit_stamp=_as_int64(columns["commit_stamp"]) if columns["commit_stamp"] else None,
         final=mark_lines(_as_int64(columns["line"]), _as_int64(columns["final_lines"])),
+        echoed=echoed if echoed.any() else None,
         events=events,
         name=path.name,
         format=format,

@@ -145,6 +145,8 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"the events happened in the order of the field {request.time_field}"
     elif len(attempt.streams) > 1 and request.properties:
         yield "one of the possible orders of the events; the invariants were checked in that one"
+    if attempt.reader.assumes_utc:
+        yield "the time stamps without a zone are in UTC"
     if request.counts_copies:
         yield 'equal messages arrive one by one, as with network = "bag"'
     if goal and goal.state.liberties:

@@ -130,6 +130,8 @@ class EventReader:
         self.files_by_actor: dict[str, dict[str, None]] = {}
         """With several logs or vector clocks: the logs in which each node takes steps."""
         self._first_times: dict[str, Time] = {}
+        self.assumes_utc = False
+        """Whether time stamps without a zone were sorted among others that have one."""
         self.unit_conflict = ""
         """Describes two logs whose time stamps cannot be compared, if there are any."""
         self.first_late_line: Location | None = None

@@ -33,21 +33,23 @@ _DAYS: Final = (
 )
 """The forms of the text before a time of day."""
 _TIME_OF_DAY: Final = re.compile(
-    r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d(?:[.,]\d{1,9})?)(?: (?P<half>[AP]M)\b)?"
-    r"(?:(?: ?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
+    r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d)(?:(?:[.,]|:(?=\d{3}\b))(?P<fraction>\d{1,9}))?"
+    r"(?: (?P<half>[AP]M)\b)?(?: \d{4}(?= ))?"  # git has the year between the time and the offset
+    r"(?:(?: ?\(?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
     r"(?P<sign>[-+])(?P<zone_hours>[01]?\d)(?::?(?P<zone_minutes>[0-5]\d))?\b(?![:.]\d))?"
 )
 _LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
 _WORD_AFTER_TIME: Final = re.compile(
-    r":\d\d:\d\d(?:[.,]\d++)?+(?: [AP]M\b)?+ ?[\[(]?(?P<word>[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
+    r":\d\d:\d\d(?:[.,:]\d++)?+(?: [AP]M\b)?+(?: \d{4})? ?[\[(]?"
+    r"(?P<word>(?:[A-Z][a-z.]*+ ){1,4}Time\b|[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
     r"(?P<end>[])]?(?: \d{4})?\s*+$)?"
 )
 _UTC_NAMES: Final = frozenset({"Z", "z", "UT", "UTC", "GMT"})
 _COMMON_ZONE_NAME: Final = re.compile(r"[A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT")
 _POSSIBLE_ZONE_NAME: Final = re.compile(
-    r"(?!GET$|SET$|PUT$|POST$)[A-Z]{2,3}T|[A-Z]\w{1,2}[SD]T|WIB|WITA|[A-Z]\w+/[A-Z][\w/]+|[-+]\d\d"
+    r"(?!GET$|SET$|PUT$|POST$)[A-Z]{2,3}T|[A-Z]\w{1,2}[SD]T|WIB|WITA|[A-Z]\w+/[A-Z][\w/]+|.+ Time|[-+]\d\d"
 )
 _TEXT_FIELDS: Final = ("text", "prefix")
 """The fields with a part of a line, in which a time may be followed by any word."""
@@ -127,7 +129,7 @@ def _read_time_in_text(text: str) -> Time | None:
         hour = hour % 12 + (12 if parts["half"] == "PM" else 0)
     day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
     offset = parts["sign"] and f"{parts['sign']}{parts['zone_hours']:0>2}:{parts['zone_minutes'] or '00'}"
-    return parse_time(f"{day}T{hour:02}{parts['rest'].replace(',', '.')}{offset or ''}", None)
+    return parse_time(f"{day}T{hour:02}{parts['rest']}.{parts['fraction'] or 0}{offset or ''}", None)
 
 
 def find_period(value: Any) -> int | None:
@@ -142,6 +144,14 @@ def find_ambiguous_day(value: Any) -> str:
     """Return a date such as 01/02/25 before a time of day, if there is one."""
     match = _AMBIGUOUS_DAY.search(str(value), 0, _DATE_PREFIX)
     return match[1] if match else ""
+
+
+def has_zone(value: Any) -> bool:
+    """Return False for a time of day that has neither an offset nor a name of UTC."""
+    if not isinstance(value, str) or not (parts := _find_date(value)):
+        return True
+    match = _WORD_AFTER_TIME.search(value)
+    return bool(parts["sign"] or (match and match["word"] in _UTC_NAMES))
 
 
 def find_zone_names(values: Iterable[Any], field: str) -> set[str]:

@@ -49,7 +49,7 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
             {process: f"{file}/{process}" if process in others else process for process in processes[number]},
             get_line_offset(number),
         )
-    merged = _copy_watched(builder.build(), histories)
+    merged = _copy_echoed(_copy_watched(builder.build(), histories), histories)
     times = _list_event_times(merged)
     hints = {name: value for history in histories for name, value in history.hints.items()}
     warnings = [text for history in histories for text in history.hints.get("warnings", ())]
@@ -80,6 +80,16 @@ def _copy_watched(merged: History, histories: Sequence[History]) -> History:
     }
     lines = enumerate(merged.line.tolist() if calls else ())
     return with_watched(merged, {row: calls[line] for row, line in lines if line in calls})
+
+
+def _copy_echoed(merged: History, histories: Sequence[History]) -> History:
+    """Mark the merged operations, whose lines are packed, whose results were cleared as echoes."""
+    lines = [
+        get_line_offset(number) + history.line[history.echoed].astype(np.int64)
+        for number, history in enumerate(histories)
+        if history.echoed is not None
+    ]
+    return replace(merged, echoed=np.isin(merged.line, np.concatenate(lines))) if lines else merged
 
 
 def _check_compatible(histories: Sequence[History]) -> None:
