@@ -291,6 +291,12 @@ def test_a_checkpoint_with_former_names_resumes(tmp_path):
     assert explore(NoVersionCheck, **options).states == explore(NoVersionCheck, properties=["in_step"]).states
 
 
+def test_a_property_that_is_selected_under_both_names_counts_once():
+    assert (
+        len(explore(NoVersionCheck, states=50, properties=["in_step", "converges"]).request.properties) == 1
+    )
+
+
 def test_an_adapter_may_have_methods_with_former_names():
     sent = []
 

@@ -166,7 +166,7 @@ class Result(ModelOutcome):
 
     @property
     def exit_code(self) -> int:
-        return Verdict.HOLDS.exit_code if self else self.verdict.exit_code
+        return 0 if self else self.verdict.exit_code
 
     def __bool__(self) -> bool:
         return super().__bool__() or (self.request.accept_walks and self.has_clean_walks)

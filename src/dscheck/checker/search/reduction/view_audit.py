@@ -9,7 +9,7 @@ ends, the model is small, and its liveness is checked without the view too.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain, takewhile
 from random import Random
 from typing import TYPE_CHECKING, Final
@@ -97,7 +97,7 @@ class ViewAudit:
         in_time = takewhile(lambda _: not self._budget.is_expired, states)
         return next(filter(None, map(self._compare, in_time)), None)
 
-    def _search_without_view(self, starts: Sequence[State]) -> tuple[Search, Report]:
+    def _search_without_view(self, starts: list[list[int]]) -> tuple[Search, Report]:
         system, spec, request = self._system, self._system.spec, self._request
         abstract = None if spec is None else (spec.rules, spec, spec.initial)
         search = Search(system.rules, system, starts, spec=abstract, direct=system.direct)
