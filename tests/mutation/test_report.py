@@ -149,6 +149,7 @@ def test_a_lost_state_does_not_depend_on_the_other_mutants() -> None:
         assert alone.to_json() == mutant.to_json()
 
 
+@pytest.mark.slow
 def test_a_change_that_the_view_hides_changes_nothing() -> None:
     assert find(check(Lag), "without `self.writes += 1`").status == "unchanged"
 

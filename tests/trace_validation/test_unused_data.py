@@ -7,7 +7,7 @@ import json
 import pytest
 
 from dscheck import DscheckError, Model, Node, Verdict, action, follow, require, var
-from dscheck.trace_validation.inputs.time_stamps import find_zone_names
+from dscheck.trace_validation.inputs.time_stamps import find_zone_names, read_time
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 
@@ -172,6 +172,14 @@ def test_times_in_different_named_zones_are_not_sorted():
     for offset in (" GMT+2", " UTC+02:00", "+02", " (UTC+02:00)", " 2025 +0200", ":123 +0200"):
         assert check(f"02:50:00{offset}", "01:10:00 UTC") is HOLDS
         assert check("01:10:00 UTC", f"02:50:00{offset}") is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    "time", ["1:00:00\u202fPM", "01:00:00pm", "1:00:00 p.m.", "15:00:00\xa0+0200", "11:00:00 \u22120200"]
+)
+def test_typographic_forms_of_a_time(time):
+    assert read_time(f"Mar 12, 2025 {time}") == read_time("2025-03-12T13:00:00Z")
+    assert find_zone_names([f"Mar 12, 2025 {time}"], "at") == {""}
 
 
 @pytest.mark.parametrize(("zone", "is_assumed"), [("", False), ("Z", True), ("+00:00", True)])

@@ -32,9 +32,11 @@ _DAYS: Final = (
     re.compile(r"\b[IWEF](?P<year>\d{4})?(?P<month>\d\d)(?P<day>\d\d) $"),  # glog
 )
 """The forms of the text before a time of day."""
+_PLAIN_CHARACTERS: Final = str.maketrans("\N{NO-BREAK SPACE}\N{NARROW NO-BREAK SPACE}\N{MINUS SIGN}", "  -")
+_HALF_OF_DAY: Final = r"(?: ?(?P<half>[APap])\.?[Mm]\b\.?)?+"
 _TIME_OF_DAY: Final = re.compile(
     r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d)(?:(?:[.,]|:(?=\d{3}\b))(?P<fraction>\d{1,9}))?"
-    r"(?: (?P<half>[AP]M)\b)?(?: \d{4}(?= ))?"  # git has the year between the time and the offset
+    rf"{_HALF_OF_DAY}(?: \d{{4}}(?= ))?"  # git has the year between the time and the offset
     r"(?:(?: ?\(?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
     r"(?P<sign>[-+])(?P<zone_hours>[01]?\d)(?::?(?P<zone_minutes>[0-5]\d))?\b(?![:.]\d))?"
 )
@@ -42,7 +44,7 @@ _LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d+
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
 _WORD_AFTER_TIME: Final = re.compile(
-    r":\d\d:\d\d(?:[.,:]\d++)?+(?: [AP]M\b)?+(?: \d{4})? ?[\[(]?"
+    rf":\d\d:\d\d(?:[.,:]\d++)?+{_HALF_OF_DAY}(?: \d{{4}})? ?[\[(]?"
     r"(?P<word>(?:[A-Z][a-z.]*+ ){1,4}Time\b|[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
     r"(?P<end>[])]?(?: \d{4})?\s*+$)?"
 )
@@ -111,8 +113,18 @@ def _is_protobuf_time(value: Any) -> bool:
     return all(str(part).isdecimal() for part in value.values())
 
 
+def _to_plain(text: str) -> str:
+    """Replace the typographic spaces and signs that some locales put into dates."""
+    return text if text.isascii() else text.translate(_PLAIN_CHARACTERS)
+
+
+def _find_word_after_time(value: Any) -> re.Match[str] | None:
+    return _WORD_AFTER_TIME.search(_to_plain(value)) if isinstance(value, str) else None
+
+
 def _find_date(text: str) -> dict[str, Any]:
     """Return the parts of the first time of day in a text, and those of the date before it."""
+    text = _to_plain(text)
     if not (time := _TIME_OF_DAY.search(text, 0, _DATE_PREFIX)):
         return {}
     day = next(filter(None, (form.search(text, 0, time.start()) for form in _DAYS)), None)
@@ -126,7 +138,7 @@ def _read_time_in_text(text: str) -> Time | None:
     month, hour = parts.get("month", 1), int(parts["hour"])
     month = _MONTHS.index(month) + 1 if month in _MONTHS else int(month)
     if parts["half"]:
-        hour = hour % 12 + (12 if parts["half"] == "PM" else 0)
+        hour = hour % 12 + (12 if parts["half"] in "Pp" else 0)
     day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
     offset = parts["sign"] and f"{parts['sign']}{parts['zone_hours']:0>2}:{parts['zone_minutes'] or '00'}"
     return parse_time(f"{day}T{hour:02}{parts['rest']}.{parts['fraction'] or 0}{offset or ''}", None)
@@ -150,7 +162,7 @@ def has_zone(value: Any) -> bool:
     """Return False for a time of day that has neither an offset nor a name of UTC."""
     if not isinstance(value, str) or not (parts := _find_date(value)):
         return True
-    match = _WORD_AFTER_TIME.search(value)
+    match = _find_word_after_time(value)
     return bool(parts["sign"] or (match and match["word"] in _UTC_NAMES))
 
 
@@ -161,7 +173,7 @@ def find_zone_names(values: Iterable[Any], field: str) -> set[str]:
     such a name. In a longer text, a word counts if it is a common name, or if it has the form of one and
     follows every time.
     """
-    matches = [_WORD_AFTER_TIME.search(value) if isinstance(value, str) else None for value in values]
+    matches = list(map(_find_word_after_time, values))
     words = {match and match["word"] for match in matches}
 
     def find_name(match: re.Match[str] | None) -> str:
