@@ -57,9 +57,12 @@ def test_formulas(seed):
     random = Random(seed)
     for _ in range(50):
         table = draw_table(random)
-        model = build_model(table, draw_term(random, table, random.randint(1, 5)))
-        [claim] = model.declared("temporal")
-        is_violated = not formula_holds(build_graph(model, None), claim, ())
+        term = draw_term(random, table, random.randint(1, 5))
+        model = build_model(table, term)
+        trace = explore(model, workers=1, audit="none").trace
+        is_finite = trace is not None and trace.loop is None  # its fair continuations may leave the bound
+        reference = build_model(replace(table, outside=None), term) if is_finite else model
+        is_violated = not formula_holds(build_graph(reference, None), *reference.declared("temporal"), ())
         assert walks_find_violation(model, length=30) == is_violated
         assert is_violated or not walks_find_violation(model, length=2)
 
