@@ -19,7 +19,7 @@ from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.variables import variables_of
 
 MAX_STATES = 20_000
-"""A view runs in Python for each state, so a search with the view stops there."""
+"""A view runs in Python for each state, so larger searches are left out."""
 
 
 def list_variables(model: Model) -> list[tuple[type, str]]:
@@ -44,9 +44,12 @@ def check_views(mutant: type[Model]) -> Iterator[tuple[str, str]]:
     """Yield each variable of a mutant, and the outcome of the search with the view that leaves it out."""
     assert mutant.caught is not None
     model = mutant(**mutant.caught.params)
+    options: dict[str, Any] = {"states": MAX_STATES, "workers": 1}
+    if explore(model, **options).verdict is not Verdict.VIOLATED:
+        return
     for cls, name in list_variables(model):
         try:
-            result = explore(hide(model, (cls, name)), states=MAX_STATES, workers=1)
+            result = explore(hide(model, (cls, name)), **options)
         except DscheckError:
             outcome = "refused"
         else:
