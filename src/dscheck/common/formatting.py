@@ -35,6 +35,12 @@ def join_with_and(texts: Iterable[str]) -> str:
     return f"{', '.join(leading)} and {last}" if leading else last
 
 
+def join_with_or(texts: Iterable[str]) -> str:
+    """Return `a`, `a or b` or `a, b or c`; an empty text for no items."""
+    *leading, last = list(texts) or [""]
+    return f"{', '.join(leading)} or {last}" if leading else last
+
+
 def join_first(texts: Sequence[str], limit: int = 3) -> str:
     """Join at most `limit` texts, and count the others: `a, b, c and 2 more`."""
     listed = ", ".join(texts[:limit])

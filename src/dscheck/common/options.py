@@ -11,6 +11,8 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeVar, get_args
 
+from dscheck.common.formatting import join_with_or
+
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
@@ -102,5 +104,5 @@ def require_choice(name: str, value: object, literal_type: object) -> None:
     """Raise OptionError unless the value is one of a `Literal` type."""
     choices = get_args(literal_type)
     if value not in choices:
-        *others, last = (f'"{choice}"' for choice in choices)
-        raise OptionError(f"{name}={value!r}: write {', '.join(others)} or {last}")
+        quoted = (f'"{choice}"' for choice in choices)
+        raise OptionError(f"{name}={value!r}: write {join_with_or(quoted)}")

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
+from dscheck.common.formatting import join_with_or
 from dscheck.common.options import Case
 
 
@@ -46,12 +47,8 @@ def _describe(case: Case, params: Mapping[str, click.Parameter], values: Mapping
         if wanted is not False
     ]
     absent = [_spell(params[name]) for name, wanted in case.items() if wanted is False]
-    phrases = {"with": " and ".join(given), "without": _join_with_or(absent)}
+    phrases = {"with": " and ".join(given), "without": join_with_or(absent)}
     return " and ".join(f"{word} {text}" for word, text in phrases.items() if text)
-
-
-def _join_with_or(words: Sequence[str]) -> str:
-    return " or ".join(filter(None, [", ".join(words[:-1]), *words[-1:]]))
 
 
 def _spell(param: click.Parameter) -> str:

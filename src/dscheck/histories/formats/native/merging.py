@@ -14,6 +14,7 @@ from dscheck.common.account import Account
 from dscheck.histories.building import Builder
 from dscheck.histories.capture.watched_calls import iter_watched, with_watched
 from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.engine_columns import mark_lines
 from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
 from dscheck.histories.sources.locations import get_line_offset, unpack_lines
 from dscheck.histories.stored_readings import (
@@ -89,7 +90,7 @@ def _copy_echoed(merged: History, histories: Sequence[History]) -> History:
         for number, history in enumerate(histories)
         if history.echoed is not None
     ]
-    return replace(merged, echoed=np.isin(merged.line, np.concatenate(lines))) if lines else merged
+    return replace(merged, echoed=mark_lines(merged.line, np.concatenate(lines))) if lines else merged
 
 
 def _check_compatible(histories: Sequence[History]) -> None:
