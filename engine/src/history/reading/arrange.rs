@@ -15,7 +15,8 @@ impl Recorder {
         self.check_order()?;
         if self.has_whole_operations == Some(true) || (self.order == Order::Times && is_timed) {
             self.sort();
-            if self.has_whole_operations == Some(true) {
+            if self.has_whole_operations == Some(true) && self.check_overlaps().is_err() {
+                self.put_instants_first();
                 self.check_overlaps()?;
             }
         }
@@ -82,6 +83,21 @@ impl Recorder {
         let mut order: Vec<u32> = (0..columns.invoke_time.len() as u32).collect();
         order.sort_by_key(|&row| columns.invoke_time[row as usize]);
         self.select(&order);
+    }
+
+    /// Sorts again, so that [5, 5] comes before [5, 9]: one process can have called them only in that order.
+    ///
+    /// An indeterminate operation counts as an instant, because its process may go on at once. Instants keep
+    /// the order of their lines.
+    fn put_instants_first(&mut self) {
+        let columns = &self.columns;
+        let mut order: Vec<u32> = (0..columns.invoke_time.len() as u32).collect();
+        order.sort_by_key(|&row| {
+            let (start, end) = (columns.invoke_time[row as usize], columns.return_time[row as usize]);
+            (start, start < end && end != NEVER)
+        });
+        self.select(&order);
+        self.sort();
     }
 
     /// Keeps only the rows listed in `order`, in that order.

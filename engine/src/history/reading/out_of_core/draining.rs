@@ -83,8 +83,8 @@ impl Drain {
             let message = format!(
                 "process {process_name} calls at {begin}, but its operation on an earlier line runs until {previous_end}"
             );
-            let fix =
-                "out-of-core checking needs the operations of each process in order: sort them by call time";
+            let fix = "out-of-core checking needs the operations of each process in order: \
+                       sort them by call time, then by return time";
             return Err(ReadError::line(columns.line[row] as u64, message).fix(fix));
         }
         let back_to_back = begin == previous_end;
