@@ -108,11 +108,13 @@ class LevelResult:
     seconds: float = 0.0
     account: Account = _NO_ACCOUNT
     """The guesses, omissions and doubts of this check; a `Verification` adds them to its own account."""
+    question: str = ""
+    """Why an apparent violation is undecided, if another reading of the input has none."""
 
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
-        del data["account"]
+        del data["account"], data["question"]
         return {"promise": data.pop("level"), **data}
 
 
