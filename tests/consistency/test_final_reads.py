@@ -123,3 +123,44 @@ def test_a_malformed_mark_is_refused(invocation: Any, completion: Any, message: 
     (tmp_path / "run.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     with pytest.raises(HistoryError, match=message):
         read(tmp_path / "run.jsonl")
+
+
+def build_transactions(*steps: tuple[Any, ...]) -> History:
+    """Build successive transactions on one key, given as (kind, value), (..., FINAL) or (..., "info")."""
+    builder = Builder()
+    for process, (kind, value, *marks) in enumerate(steps):
+        call = builder.invoke(process, "txn", micro=[(kind, "x", value)], final=FINAL in marks)
+        if "info" not in marks:
+            builder.respond(call)
+    return builder.build()
+
+
+@pytest.mark.parametrize(
+    ("steps", "rows"),
+    [
+        ([("append", 1), ("append", 2), ("r", (1,), FINAL), ("r", (1,), FINAL)], (1, 2)),
+        ([("append", 1), ("append", 2), ("append", 3), ("r", (1, 3), FINAL)], (1, 3)),
+        ([("append", 1), ("r", None, FINAL)], (0, 1)),
+        ([("add", 1), ("add", 2), ("r", frozenset({2}), FINAL)], (0, 2)),
+        ([("w", 1), ("w", 2), ("r", 1, FINAL)], (1, 2)),
+        ([("w", 1), ("r", None, FINAL)], (0, 1)),
+        # these are violations too, but the write may not be lost
+        ([("append", 1), ("append", 2), ("r", (1,))], None),
+        ([("append", 1), ("append", 2), ("r", (1,), FINAL), ("r", (1, 2), FINAL)], None),
+        ([("append", 1), ("append", 2), ("r", (1,), FINAL), ("r", (1, 2))], None),
+        ([("append", 1), ("append", 2, "info"), ("r", None), ("r", (1,), FINAL)], None),
+        ([("append", 1), ("r", None), ("r", (1,), FINAL), ("append", 2)], None),
+        ([("w", 1), ("w", 2), ("r", 1), ("r", 2, FINAL)], None),
+        ([("w", 1, "info"), ("w", 2), ("r", None), ("r", 1, FINAL)], None),
+        ([("w", 1), ("r", None), ("delete", None), ("r", None, FINAL)], None),
+    ],
+)
+def test_a_write_that_no_final_read_has_is_called_lost(
+    steps: list[tuple[Any, ...]], rows: tuple[int, int] | None
+) -> None:
+    result = verify(build_transactions(*steps))
+    anomalies = {anomaly.name: anomaly for anomaly in result.level_result("strict-serializable").anomalies}
+    lost = anomalies.pop("lost write", None)
+    assert anomalies, "the cycle keeps its name"
+    assert (lost and lost.witness.operations) == rows
+    assert ("lost write" in str(result)) is (rows is not None)

@@ -22,6 +22,7 @@ from dscheck.consistency.isolation import bank, initial_elements, mixed_objects,
 from dscheck.consistency.isolation.dependency_graph import REASON_BY_ERROR, DependencyGraph
 from dscheck.consistency.isolation.explanations import EdgeExplainer
 from dscheck.consistency.isolation.failed_writes import FailedWrites
+from dscheck.consistency.isolation.lost_writes import add_lost_writes
 from dscheck.consistency.isolation.registers import unordered
 from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts
 from dscheck.consistency.isolation.registers.sets_and_predicates import ReducedHistory, reduce_to_registers
@@ -56,6 +57,10 @@ def check(
     Raises:
         DscheckError: A level is unknown, or the history has no supported transactions.
     """
+    return add_lost_writes(history, _check_levels(history, levels, limits))
+
+
+def _check_levels(history: History, levels: Sequence[str] | None, limits: Limits | None) -> list[LevelResult]:
     is_bank = bank.is_bank(history)
     requested = _resolve_levels(history, levels, is_bank=is_bank)
     if is_bank:
@@ -121,7 +126,9 @@ def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: 
 def _check_mixed(history: History, levels: Sequence[str], budget: Budget) -> list[LevelResult]:
     timestamped_levels = [name for name in levels if name in timestamps.LEVELS]
     results = {result.level: result for result in _check_timestamped(history, timestamped_levels, budget, ())}
-    results |= mixed_objects.check_levels(history, [name for name in levels if name in LEVELS], budget, check)
+    results |= mixed_objects.check_levels(
+        history, [name for name in levels if name in LEVELS], budget, _check_levels
+    )
     return [results[name] for name in levels]
 
 

@@ -1,0 +1,112 @@
+"""Acknowledged writes that the final reads lack.
+
+A read that misses an earlier append is a stale read, or part of some other cycle. But if it is marked as
+final, and all later reads miss the append too, the write is lost. That is reported beside the cycle.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.definitions.implications import implies
+from dscheck.consistency.definitions.isolation_levels import IMPLICATIONS
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
+from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.histories.history import ADD, APPEND, FAIL, OK, READ, SCAN, WRITE, History
+from dscheck.histories.values import NIL
+
+_WEAKEST_LEVEL: Final = "strong-read-atomic"
+"""The weakest level at which a read must see the writes that completed before it began."""
+_VERBS: Final = {WRITE: "wrote", APPEND: "appended", ADD: "added"}
+
+
+class _Step(NamedTuple):
+    row: int
+    kind: int
+    value: int
+
+
+class _Loss(NamedTuple):
+    key: int
+    write: _Step
+    read: _Step
+
+
+def add_lost_writes(history: History, results: Sequence[LevelResult]) -> list[LevelResult]:
+    """Add the anomaly "lost write", if there is one, to the violated levels that forbid it."""
+
+    def is_concerned(result: LevelResult) -> bool:
+        return result.verdict is Verdict.VIOLATED and implies(result.level, _WEAKEST_LEVEL, IMPLICATIONS)
+
+    is_certain = history.ordered_in_time and not history.metadata.is_partial
+    if not (is_certain and any(map(is_concerned, results)) and (losses := list(_iter_losses(history)))):
+        return list(results)
+    anomaly = _build_anomaly(history, losses[0], len(losses))
+    return [
+        replace(one, anomalies=(*one.anomalies, anomaly)) if is_concerned(one) else one for one in results
+    ]
+
+
+def _iter_losses(history: History) -> Iterator[_Loss]:
+    micro = history.micro
+    if micro is None or history.final is None:
+        return
+    owners = micro.owners()
+    is_read = (micro.kind == READ) & (history.outcome[owners] == OK)
+    is_final = is_read & history.final[owners]
+    if not is_final.any():
+        return
+    is_late = owners >= owners[is_final].min()
+    is_write = (micro.kind != READ) & (micro.kind != SCAN) & (history.outcome[owners] != FAIL)
+
+    def group_by_key(mask: npt.NDArray[np.bool_]) -> dict[int, list[_Step]]:
+        steps = defaultdict(list)
+        columns = (column[mask].tolist() for column in (micro.key, owners, micro.kind, micro.value))
+        for key, *step in zip(*columns, strict=True):
+            steps[key].append(_Step(*step))
+        return steps
+
+    writes = group_by_key(is_write & np.isin(micro.key, micro.key[is_final]))
+    late_reads = group_by_key(is_read & is_late)
+    for key, (first, *_) in group_by_key(is_final).items():
+        seen = {read.value for read in late_reads[key] if read.row >= first.row}
+        for write in _find_missing(history, writes[key], seen):
+            if history.outcome[write.row] == OK and history.returned[write.row] < history.invoked[first.row]:
+                yield _Loss(key, write, first)
+
+
+def _find_missing(history: History, writes: Sequence[_Step], seen: set[int]) -> list[_Step]:
+    """Return the writes of one key that none of the `seen` values reflects, even by overwriting it."""
+    kinds = {write.kind for write in writes}
+    if kinds in ({APPEND}, {ADD}):
+        if not all(code == NIL or isinstance(history.values.value(code), tuple | frozenset) for code in seen):
+            return []
+        elements = {item for code in seen - {NIL} for item in history.values.item_codes(code)}
+        return [write for write in writes if write.value not in elements]
+    known = {history.values.code(history.metadata.initial), *(write.value for write in writes)}
+    if kinds != {WRITE} or not seen <= known:
+        return []
+    latest = max((history.returned[write.row] for write in writes if write.value in seen), default=-1)
+    return [write for write in reversed(writes) if history.invoked[write.row] > latest]
+
+
+def _build_anomaly(history: History, loss: _Loss, count: int) -> Anomaly:
+    key, value = history.values.value(loss.key), history.values.value(loss.write.value)
+    sentence = (
+        f"{format_transaction(history, loss.write.row)} {_VERBS[loss.write.kind]} {format_value(value)} "
+        f"to key {format_value(key)} and committed, but "
+    )
+    if loss.write.kind == WRITE:
+        sentence += "every final read returned an older value."
+    else:
+        sentence += "no final read has it."
+    witness = Witness(operations=(loss.write.row, loss.read.row), sentence=sentence)
+    everyday = "an acknowledged write is missing at the end"
+    return Anomaly(name="lost write", everyday=everyday, witness=witness, key=key, count=count)
