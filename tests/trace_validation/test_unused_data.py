@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import datetime
 
 import pytest
 
@@ -186,6 +187,55 @@ def test_typographic_forms_of_a_time(time):
 def test_a_time_without_a_zone_among_others_is_an_assumption(zone, is_assumed):
     logs = [work(at="2025-10-26 02:10:00")], [stop(at=f"2025-10-26T02:50:00{zone}")]
     assert ("without a zone are in UTC" in str(follow(Pool, *logs, order_by="at"))) is is_assumed
+
+
+@pytest.mark.parametrize(
+    ("local", "zoned"),
+    [
+        ("2025-10-26 14:00:01", "2025-10-26T14:00:00+02:00"),
+        ("2025-10-26 14:00:01", "2025-10-26T12:00:00+00:00"),
+        ("2025-10-26 14:00:01", "2025-10-26T12:00:00Z"),
+        ("20251026T140001", "2025-10-26T07:00-05:00"),
+        ("26/Oct/2025:14:00:01", "26/Oct/2025:14:00:00 +0200"),
+        (datetime(2025, 10, 26, 14, 0, 1), datetime.fromisoformat("2025-10-26T14:00:00+02:00")),
+    ],
+)
+def test_a_guessed_zone_decides_no_verdict(local, zoned):
+    for verdict, logs in (
+        (HOLDS, ([stop(at=local)], [work(at=zoned)])),
+        (VIOLATED, ([work(at=local)], [stop(at=zoned)])),
+    ):
+        with pytest.raises(DscheckError, match=r"has no time zone.*time_zone=.?\+02:00"):
+            follow(Pool, *logs, order_by="at")
+        assert follow(Pool, *logs, order_by="at", time_zone="+02:00").verdict is verdict
+
+
+def test_the_given_zone_decides_the_order():
+    logs = [work(at="2025-10-26 13:00:00")], [stop(at="2025-10-26T14:00:00+02:00")]
+    verdicts = {"UTC": VIOLATED, "+02:00": HOLDS, "+0530": HOLDS, "GMT+2": HOLDS, "-05:00": VIOLATED}
+    assert {zone: follow(Pool, *logs, order_by="at", time_zone=zone).verdict for zone in verdicts} == verdicts
+    with pytest.raises(DscheckError, match="needs UTC or an offset"):
+        follow(Pool, *logs, order_by="at", time_zone="CET")
+
+
+def test_zones_are_compared_within_one_log_too():
+    log = [work(at="2025-10-26T14:00:00+02:00"), stop(at="2025-10-26 13:00:00")]
+    with pytest.raises(DscheckError, match="has no time zone"):
+        follow(Pool, log, order_by="at")
+
+
+def test_no_zone_is_needed_if_the_order_cannot_depend_on_it():
+    logs = [work(at="2025-10-24 14:00:00")], [stop(at="2025-10-26T14:00:00+02:00")]
+    assert follow(Pool, *logs, order_by="at").verdict is HOLDS
+
+
+def test_a_detected_field_with_a_missing_zone_leaves_the_logs_undecided():
+    logs = [stop(at="2025-10-26 13:00:00")], [work(at="2025-10-26T14:00:00+02:00")]
+    result = follow(Pool, *logs)
+    assert result.verdict is UNDECIDED
+    assert "has no time zone" in str(result)
+    assert follow(Pool, *logs, time_zone="UTC").verdict is HOLDS
+    assert follow(Pool, *logs, order_by="none").verdict is HOLDS
 
 
 @pytest.mark.parametrize(

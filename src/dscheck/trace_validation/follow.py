@@ -35,6 +35,7 @@ from dscheck.trace_validation.following.runs import follow_runs
 from dscheck.trace_validation.inputs.events import bind_mapping, find_mapping
 from dscheck.trace_validation.inputs.line_records import reads_field
 from dscheck.trace_validation.inputs.logs import FORMATS, Log, Source, explain_deep_records
+from dscheck.trace_validation.inputs.time_zones import parse_zone
 from dscheck.trace_validation.request import DEFAULT_MAX_HIDDEN, DEFAULT_MAX_STEPS, FollowOptions, Request
 from dscheck.trace_validation.semantics.invariants import (
     CHECKED_KINDS,
@@ -60,6 +61,7 @@ def follow(
     max_hidden: int = DEFAULT_MAX_HIDDEN,
     complete_sends: bool | None = None,
     order_by: str | None = None,
+    time_zone: str | None = None,
     each: str | None = None,
     separate: bool = False,
     max_steps: int = DEFAULT_MAX_STEPS,
@@ -92,6 +94,7 @@ def follow(
         complete_sends: Whether the log shows every message that is sent.
         order_by: The field with the time stamps by which the events are sorted, such as "ts" or "meta.time".
             With "none", the logs are one run in an unknown order, whatever their fields and nodes suggest.
+        time_zone: The zone of the time stamps that have none: "UTC", or an offset such as "+02:00".
         each: The field whose values distinguish the runs in the logs, such as a transaction's id.
         separate: Whether each log is a run of its own; for a single folder, each file or folder in it.
         max_steps: Give up after trying this many steps without getting further in the log.
@@ -197,6 +200,8 @@ def _check_options(options: FollowOptions) -> None:
     for option, field in (("order_by", options.order_by), ("each", each)):
         if field is not None and not (isinstance(field, str) and field):
             raise DscheckError(f"{format_option(option)} needs the name of a field, not {quote(field)}")
+    if options.time_zone is not None:
+        parse_zone(options.time_zone)
     if until is not None and (each or options.separate):
         option = format_option("each") if each else format_option("separate", "True")
         raise DscheckError(f"{format_option('until')} shows the states of one run; leave out {option}")

@@ -79,6 +79,15 @@ class FollowOptions:
             metavar="FIELD",
         ),
     ] = None
+    time_zone: Annotated[
+        str | None,
+        Option(
+            "Logs",
+            "text",
+            "Zone of the time stamps that have none: UTC, or an offset such as +02:00.",
+            metavar="OFFSET",
+        ),
+    ] = None
     each: Annotated[
         str | None,
         Option(

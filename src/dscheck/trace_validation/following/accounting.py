@@ -21,6 +21,7 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.trace_validation.inputs.time_stamps import MAX_DESCENTS
+from dscheck.trace_validation.inputs.time_zones import advise_zone
 from dscheck.trace_validation.semantics.liberties import Liberty, describe_liberties
 from dscheck.trace_validation.semantics.matching import abridge, describe
 
@@ -108,6 +109,11 @@ def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
     if attempt.reader.unit_conflict:
         remedy = f"convert them, or ignore them with {format_option('order_by', 'none')}"
         yield Doubt(attempt.reader.unit_conflict, remedy)
+    has_clocks = attempt.search and attempt.search.has_clocks
+    if not has_clocks and (conflict := attempt.reader.zones.find_conflict()):
+        yield Doubt(
+            conflict, f"{advise_zone()}, or ignore the times with {format_option('order_by', 'none')}"
+        )
     has_guessed = goal and any(kind is Liberty.GUESSED_ARGUMENTS for kind, _ in goal.state.liberties)
     if has_guessed and (name := _find_log_of_unnamed_node(attempt)):
         problem = f"{name} is named after a node, but no record names one, and arguments were guessed"
@@ -145,7 +151,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"the events happened in the order of the field {request.time_field}"
     elif len(attempt.streams) > 1 and request.properties:
         yield "one of the possible orders of the events; the invariants were checked in that one"
-    if attempt.reader.assumes_utc:
+    if request.follows_time and attempt.reader.zones.assumes_utc:
         yield "the time stamps without a zone are in UTC"
     if request.counts_copies:
         yield 'equal messages arrive one by one, as with network = "bag"'

@@ -32,6 +32,7 @@ from dscheck.trace_validation.inputs.time_stamps import (
     have_different_units,
     read_time,
 )
+from dscheck.trace_validation.inputs.time_zones import TimeZones
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.semantics.matching import describe, describe_record
 from dscheck.trace_validation.semantics.state import Location
@@ -130,8 +131,7 @@ class EventReader:
         self.files_by_actor: dict[str, dict[str, None]] = {}
         """With several logs or vector clocks: the logs in which each node takes steps."""
         self._first_times: dict[str, Time] = {}
-        self.assumes_utc = False
-        """Whether time stamps without a zone were sorted among others that have one."""
+        self.zones = TimeZones(request.time_zone)
         self.unit_conflict = ""
         """Describes two logs whose time stamps cannot be compared, if there are any."""
         self.first_late_line: Location | None = None
@@ -180,6 +180,8 @@ class EventReader:
         """
         field = self._request.time_field
         time = read_time(value := get_first(record, field))
+        if time is not None:
+            time = self.zones.to_utc(value, time)
         if previous is None and time is not None:
             self._check_unit(time, where.file)
         if not self._request.order_by:

@@ -13,9 +13,9 @@ from dscheck.trace_validation.inputs.time_stamps import (
     find_period,
     find_zone_names,
     get_first,
-    has_zone,
     may_wrap_around,
 )
+from dscheck.trace_validation.inputs.time_zones import advise_zone
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.matching import describe
 
@@ -69,8 +69,8 @@ def open_streams(reader: EventReader, logs: Sequence[Log], request: Request) -> 
         chains = _split_into_chains(chain.from_iterable(loaded))
     else:
         _check_dates(loaded, request.time_field)
-        firsts_of_logs = (get_first(events[0].record, request.time_field) for events in loaded if events)
-        reader.assumes_utc = len(set(map(has_zone, firsts_of_logs))) > 1
+        if conflict := reader.zones.find_conflict():
+            raise LogError(f"in {request.time_field}, {conflict}; {advise_zone()}")
         chains = [one for events in loaded for one in _sort_by_time(events)]
     if until is not None:
         last = next((event for event in reversed(loaded[0]) if event.where.line <= until), None)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from decimal import Decimal
 from itertools import chain, pairwise
 from math import isclose
@@ -40,6 +41,7 @@ _TIME_OF_DAY: Final = re.compile(
     r"(?:(?: ?\(?(?:UTC|GMT)| (?=[-+]\d\d:?\d\d\b)|(?=[-+]\d\d))"
     r"(?P<sign>[-+])(?P<zone_hours>[01]?\d)(?::?(?P<zone_minutes>[0-5]\d))?\b(?![:.]\d))?"
 )
+_NUMBER: Final = re.compile(r"[\d.\s]++")
 _LEADING_SECONDS: Final = re.compile(r"\[ *+(\d++\.\d++)\]|\[?(\d{10,19}(?:\.\d++)?)[]:\s]")
 """An uptime in brackets, or a Unix time."""
 _AMBIGUOUS_DAY: Final = re.compile(r"\b(\d++(?:[-/.]\d++){2}|\d\d[-/]\d\d),? \d\d?:\d\d:")
@@ -158,12 +160,24 @@ def find_ambiguous_day(value: Any) -> str:
     return match[1] if match else ""
 
 
-def has_zone(value: Any) -> bool:
-    """Return False for a time of day that has neither an offset nor a name of UTC."""
+def find_offset(value: Any) -> int | None:
+    """Return a time stamp's offset from UTC in seconds; None for a time of day without a zone.
+
+    A number counts from the epoch, so its offset is 0.
+    """
+    if isinstance(value, str) and not _NUMBER.fullmatch(value):
+        with suppress(ValueError):
+            value = datetime.fromisoformat(value.strip())
+    if isinstance(value, datetime):
+        offset = value.utcoffset()
+        return None if offset is None else int(offset.total_seconds())
     if not isinstance(value, str) or not (parts := _find_date(value)):
-        return True
+        return 0
+    if parts["sign"]:
+        minutes = 60 * int(parts["zone_hours"]) + int(parts["zone_minutes"] or 0)
+        return -60 * minutes if parts["sign"] == "-" else 60 * minutes
     match = _find_word_after_time(value)
-    return bool(parts["sign"] or (match and match["word"] in _UTC_NAMES))
+    return 0 if match and match["word"] in _UTC_NAMES else None
 
 
 def find_zone_names(values: Iterable[Any], field: str) -> set[str]:

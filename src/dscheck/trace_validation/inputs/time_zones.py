@@ -1,0 +1,94 @@
+"""Time stamps without a zone, among others that have one.
+
+`14:00:00` beside `14:00:01+02:00` is probably local time, but may be UTC. Beside `14:00:01Z` it is taken for
+UTC. Beside `12:00:01Z` it is not, since an offset of two hours would make the logs simultaneous.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.option_names import format_option
+from dscheck.trace_validation.inputs.time_stamps import Time, find_offset
+from dscheck.trace_validation.semantics.matching import describe, quote
+
+_MINUTE: Final = 60 * 10**9
+_OFFSETS: Final = range(-12 * 60 * _MINUTE, 14 * 60 * _MINUTE + 1, 15 * _MINUTE)
+"""The offsets from UTC that a zone may have, in nanoseconds."""
+_ZONE: Final = re.compile(r"(?:UTC|GMT)?(?P<sign>[-+])(?P<hours>0?\d|1[0-4])(?::?(?P<minutes>[0-5]\d))?")
+
+
+def parse_zone(text: str) -> int:
+    """Return the offset of a zone such as +02:00 or UTC, in nanoseconds. Raises DscheckError for a name."""
+    if text in ("UTC", "GMT", "Z"):
+        return 0
+    if not (isinstance(text, str) and (match := _ZONE.fullmatch(text))):
+        raise DscheckError(
+            f"{format_option('time_zone')} needs UTC or an offset such as +02:00, not {quote(text)}"
+        )
+    offset = (60 * int(match["hours"]) + int(match["minutes"] or 0)) * _MINUTE
+    return -offset if match["sign"] == "-" else offset
+
+
+@dataclass(slots=True)
+class _Span:
+    """The earliest and the latest of some times, and the first one as it was written."""
+
+    example: Any
+    earliest: Time
+    latest: Time
+
+
+class TimeZones:
+    """Converts time stamps without a zone to UTC, and finds out whether their order rests on a guess."""
+
+    def __init__(self, zone: str | None) -> None:
+        self._offset = None if zone is None else parse_zone(zone)
+        self._spans: dict[bool, _Span] = {}
+        """By whether the times have a zone."""
+        self._has_local_offset = False
+
+    def to_utc(self, value: Any, time: Time) -> Time:
+        """Return the time of a time stamp, given the `time` that it is if a missing zone means UTC."""
+        offset = find_offset(value)
+        if self._offset is not None:
+            return time - self._offset if offset is None else time
+        has_zone = offset is not None
+        if (span := self._spans.get(has_zone)) is None:
+            self._spans[has_zone] = _Span(value, time, time)
+        elif time > span.latest:
+            span.latest = time
+        elif time < span.earliest:
+            span.earliest = time
+        if offset and not self._has_local_offset:
+            self._has_local_offset, self._spans[True].example = True, value
+        return time
+
+    @property
+    def assumes_utc(self) -> bool:
+        """Whether times without a zone were compared with others, and the user has not given their zone."""
+        return len(self._spans) > 1
+
+    def find_conflict(self) -> str:
+        """Describe the time stamps if their order depends on a zone that is unknown; else return ""."""
+        if not self.assumes_utc:
+            return ""
+        local, zoned = self._spans[False], self._spans[True]
+        # with an offset in this range, the two spans overlap, or are at most a minute apart
+        least, most = local.earliest - zoned.latest - _MINUTE, local.latest - zoned.earliest + _MINUTE
+        if self._has_local_offset:
+            is_unclear = least <= _OFFSETS[-1] and most >= _OFFSETS[0]
+        else:
+            meeting = [offset for offset in _OFFSETS if least <= offset <= most]
+            is_unclear = 0 not in meeting and any(abs(offset) >= 60 * _MINUTE for offset in meeting)
+        if not is_unclear:
+            return ""
+        return f"{describe(local.example)} has no time zone, unlike {describe(zoned.example)}"
+
+
+def advise_zone() -> str:
+    offset, utc = format_option("time_zone", "+02:00"), format_option("time_zone", "UTC")
+    return f"give the zone of such times, as in {offset} or {utc}"
