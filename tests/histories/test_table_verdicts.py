@@ -186,6 +186,17 @@ def test_operations_within_the_time_resolution_may_overlap(tmp_path: Path) -> No
     assert verify_text(tmp_path, late).verdict is VIOLATED
 
 
+@pytest.mark.parametrize(("fraction", "warning"), [("123", "resolution of 1 ms"), ("123456", "")])
+def test_only_a_coarse_resolution_gets_a_warning(fraction: str, warning: str, tmp_path: Path) -> None:
+    text = f"""client,op,value,start,duration_ns
+a,write,1,2026-12-23T10:00:01.{fraction}Z,2000417
+b,read,1,2026-12-23T10:00:02.{fraction}Z,2000418
+"""
+    result = verify_text(tmp_path, text)
+    assert warning in join_warnings(result)
+    assert verify(result.history, strict=True).verdict is (Verdict.UNDECIDED if warning else HOLDS)
+
+
 @pytest.mark.parametrize("column", ["start_ms", "end_ms"])
 def test_widened_intervals_of_one_process_do_not_overlap(column: str, tmp_path: Path) -> None:
     """A rounded duration must not extend into the process's next operation."""

@@ -10,6 +10,7 @@ import numpy as np
 
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, Event, History, MicroOperations
+from dscheck.histories.simultaneous_calls import sort_calls
 from dscheck.histories.values import Values
 
 Micro = tuple[str, Any, Any]
@@ -147,10 +148,11 @@ class Builder:
 
         At equal times, invocations come first.
         """
-        rows = sorted(self._rows, key=lambda row: row.start)
+        starts = np.array([row.start for row in self._rows], np.int64)
+        ends = np.array([row.end for row in self._rows], np.int64)
+        order = sort_calls(np.array([row.process for row in self._rows], np.int64), starts, ends)
+        rows, starts, ends = [self._rows[index] for index in order.tolist()], starts[order], ends[order]
         count = len(rows)
-        starts = np.array([row.start for row in rows], np.int64)
-        ends = np.array([row.end for row in rows], np.int64)
         invoked, returned = positions(starts, ends)
         names = dict.fromkeys(row.function for row in rows)
         numbers = {name: number for number, name in enumerate(names)}

@@ -30,6 +30,7 @@ from dscheck.histories.normalize.folders import (
 )
 from dscheck.histories.normalize.stage import Stage, compile_ignore_lines
 from dscheck.histories.normalize.text import check_encoding
+from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.files import as_regular_files, is_stream, open_stream, read_head
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.histories.sources.size_limits import size_limits
@@ -161,11 +162,12 @@ def read(
 
             files = {path: path for path in list_files(sources)}
             read_options = build_read_options(encoding, ignore_lines, format=format, **options)
-            return vocabulary.finish(read_mapped(mapping, files, read_options))
+            return vocabulary.finish(doubt_order_of_instants(read_mapped(mapping, files, read_options)))
         with stage.activate():
             paths, others = _select_files(sources)
             with _explain_python_dicts(paths[0]):
                 history = stage.read(paths, partial(_read_files, paths, format, options))
+            history = doubt_order_of_instants(history)
             left_out = list(report_skipped_files(others, paths[0], _score_file))
         return vocabulary.finish(with_account(with_workload(history, paths[0]), left_out=left_out))
 

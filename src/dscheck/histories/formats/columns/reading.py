@@ -56,6 +56,7 @@ from dscheck.histories.formats.columns.status.resolution import OutcomeResolver,
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NOT_VERSIONED, History, OtherReadings, change_versioned
 from dscheck.histories.normalize.report import list_omissions
+from dscheck.histories.simultaneous_calls import doubt_moved_instants
 from dscheck.histories.sources.column import Column
 from dscheck.histories.sources.concatenation import concatenate
 from dscheck.histories.sources.initial_fields import with_initial_fields
@@ -172,7 +173,7 @@ def _find_result_column(schema: Schema) -> str:
 def _separate_overlaps(schema: Schema, history: History) -> History:
     """Split the processes whose calls overlap. Raises HistoryError if those calls have no ids."""
     if schema.may_overlap:
-        return split_processes(history)
+        return doubt_moved_instants(split_processes(history))
     if has_overlaps(history):
         try:
             validate(history)
@@ -197,6 +198,8 @@ def _with_other_readings(
         try:
             operations = _ROW_READERS[schema.kind](schema, cells, OutcomeResolver(reading))
             other, _ = build_history(schema, cells, operations)
+            if not np.array_equal(other.line, history.line):
+                return history  # the readings of a history share its rows
             others.append(split_processes(other) if schema.may_overlap else other)
             validate(others[-1])
         except HistoryError:

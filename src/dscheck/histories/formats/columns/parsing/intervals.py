@@ -39,6 +39,8 @@ class _Neighbours(NamedTuple):
     after: Rows
     gaps: Times
     """The distances between their times."""
+    overlap: bool
+    """Whether some pair certainly overlaps."""
 
 
 @dataclass(frozen=True)
@@ -92,11 +94,8 @@ class Clock:
         A role fits if no two calls of one process would overlap under it.
         """
         times = parse_times(self.fields["time"], self.units.get("time"))
-        before, after, gaps = self._find_neighbours(times)
-        limits = gaps + self.units.resolution("time") - 1
-        shortest = np.where(self.durations.shortest == NEVER, 0, self.durations.shortest)
-        sides = zip(_ENDS, (before, after), strict=True)
-        possible = [role for role, rows in sides if (shortest[rows] <= limits).all()]
+        resolution = self.units.resolution("time")
+        possible = [role for role in _ENDS if not self._find_neighbours(role, times, resolution).overlap]
         return possible[0] if len(possible) == 1 else None
 
     def read_intervals(self) -> tuple[Times, Times] | None:
@@ -117,11 +116,11 @@ class Clock:
         return np.where(starts == NEVER, derived_starts, starts), latest
 
     def iter_warnings(self) -> Iterator[str]:
-        """Yield a warning if the times are less precise than the durations."""
+        """Yield a warning if the times have at most milliseconds, and the durations are more precise."""
         roles = [role for role in _ENDS if role in self.fields]
         if "duration" in self.fields and len(roles) == 1:
             resolution = self.units.resolution(roles[0])
-            if resolution > self.durations.resolution:
+            if resolution >= UNITS["ms"] and resolution > self.durations.resolution:
                 yield (
                     f"{self.fields[roles[0]].header} has a resolution of "
                     f"{format_duration(resolution / 1e9)}, so operations that close together "
@@ -143,12 +142,25 @@ class Clock:
         starts[after] = np.maximum(starts[after], latest[before])
         return starts, latest
 
-    def _find_neighbours(self, times: Times) -> _Neighbours:
+    def _find_neighbours(self, role: str, times: Times, resolution: int) -> _Neighbours:
+        """Pair the calls by their times in this role. Equal times go by line, unless only that overlaps."""
         process = self.fields["process"].cells.codes if "process" in self.fields else np.arange(len(times))
-        order = np.lexsort((times, process))
-        follows = (np.diff(process[order]) == 0) & (times[order][1:] != NEVER)
-        before, after = order[:-1][follows], order[1:][follows]
-        return _Neighbours(before, after, times[after] - times[before])
+        shortest = np.where(self.durations.shortest == NEVER, 0, self.durations.shortest)
+
+        def pair(order: Rows) -> _Neighbours:
+            follows = (np.diff(process[order]) == 0) & (times[order][1:] != NEVER)
+            before, after = order[:-1][follows], order[1:][follows]
+            gaps = times[after] - times[before]
+            overlaps = shortest[before if role == "invoked" else after] >= gaps + resolution
+            return _Neighbours(before, after, gaps, bool(overlaps.any()))
+
+        by_line = pair(np.lexsort((times, process)))
+        if not by_line.overlap:
+            return by_line
+        # of the calls with one start, only the last can be long; of those with one end, only the first
+        is_long = shortest >= resolution
+        by_length = pair(np.lexsort((is_long if role == "invoked" else ~is_long, times, process)))
+        return by_line if by_length.overlap else by_length
 
     def _find_sequential(self, role: str, times: Times) -> tuple[Rows, Rows]:
         """Return the neighbours that need not overlap.
@@ -156,7 +168,7 @@ class Clock:
         Raises HistoryError if times that look like Unix timestamps could also be nanoseconds since boot.
         That is ruled out if it would make neighbours overlap.
         """
-        before, after, gaps = self._find_neighbours(times)
+        before, after, gaps, _ = self._find_neighbours(role, times, self.units.resolution(role))
         durations = self.durations.shortest[before if role == "invoked" else after]
         unit = self.units.by_size.get(role, "ns")
         is_long = (durations > 0) & (durations != NEVER)

@@ -14,11 +14,13 @@ from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Rows, check_rows, zip_columns
 from dscheck.histories.formats.columns.functions import Functions
+from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.times import Times
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
 from dscheck.histories.formats.columns.status.resolution import Case, OutcomeResolver, Reading
 from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
+from dscheck.histories.simultaneous_calls import sort_calls
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import ArgumentKind
@@ -113,8 +115,11 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
         first, last = starts[backwards[0]], ends[backwards[0]]
         problem = f"the operation returns at {last:,} ns, before it is invoked at {first:,} ns"
         raise HistoryError(problem, line=int(cells.lines[operations.rows[backwards[0]]]))
-    invoked, returned = positions(starts, ends)
-    order = np.argsort(invoked, kind="stable")
+    if cells.process is None or schema.kind is RowKind.EVENT:  # events show which calls overlap
+        order = np.argsort(starts, kind="stable")
+    else:
+        order = sort_calls(cells.process[operations.rows], starts, ends, may_overlap=schema.may_overlap)
+    invoked, returned = positions(starts[order], ends[order])
     rows = operations.rows[order]
     is_transaction = schema.table.has("transaction")
     stamps = {role: times[rows] for role, times in cells.stamps.items()}
@@ -126,8 +131,8 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
         key=np.full(len(rows), NIL) if is_transaction else cells.key[rows],
         argument=np.full(len(rows), NIL) if is_transaction else cells.argument[rows],
         result=result[order],
-        invoked=invoked[order],
-        returned=returned[order],
+        invoked=invoked,
+        returned=returned,
         functions=tuple(names.distinct),
         values=cells.values,
         line=cells.lines[rows],

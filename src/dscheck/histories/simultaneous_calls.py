@@ -1,0 +1,100 @@
+"""The order of the calls that one process makes at the same time, by a coarse clock.
+
+[5, 5] came before [5, 9], whichever is listed first. Of [5, 5] and [5, 5], only the lines show which came
+first, and only if they list the calls of that process in order.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.histories.history import FAIL, NEVER, History, Suspect, change_versioned, select_rows
+
+Numbers = npt.NDArray[np.int64]
+Rows = npt.NDArray[np.intp]
+
+
+def sort_calls(process: Numbers, starts: Numbers, ends: Numbers, *, may_overlap: bool = False) -> Rows:
+    """Return the rows in invocation order. Rows with equal starts keep their order, unless that overlaps.
+
+    A call that ends at NEVER counts as an instant, because its process may go on at once.
+
+    Args:
+        may_overlap: whether a process may have several calls pending. If one has, no rows change places.
+    """
+    order = np.argsort(starts, kind="stable")
+    if np.diff(starts[order]).all() or not _overlap(process, starts, ends, order):
+        return order
+    instants_first = np.lexsort((_mark_lasting(starts, ends), starts))
+    return order if may_overlap and _overlap(process, starts, ends, instants_first) else instants_first
+
+
+def doubt_order_of_instants(history: History) -> History:
+    """Let no violation rest on the order of a process's instants, if its lines are not in time order."""
+    starts, ends = history.invoke_time, history.return_time
+    if starts is None or ends is None:
+        return history
+    instants = np.flatnonzero(~_mark_lasting(starts, ends) & (history.outcome != FAIL))
+    before, after = _pair_neighbours(history.process, instants)
+    is_tied = (starts[before] == starts[after]) & (history.line[before] != history.line[after])
+    if not is_tied.any():
+        return history
+    _, moved = _find_moved(history)
+    is_tied &= np.isin(history.process[before], history.process[moved])
+    remedy = "list the calls of each process in the order in which it made them"
+    return _doubt_order(history, before[is_tied], after[is_tied], remedy)
+
+
+def doubt_moved_instants(history: History) -> History:
+    """Let no violation rest on [5, 5] preceding an earlier line's [5, 9], where calls may overlap."""
+    before, after = _find_moved(history)
+    if history.invoke_time is None:
+        return history
+    is_tied = history.invoke_time[before] == history.invoke_time[after]
+    remedy = "if they did not overlap, list the calls of each process in the order in which it made them"
+    return _doubt_order(history, before[is_tied], after[is_tied], remedy)
+
+
+def _mark_lasting(starts: Numbers, ends: Numbers) -> npt.NDArray[np.bool_]:
+    return (starts < ends) & (ends != NEVER)
+
+
+def _pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
+    """Return each of these rows that has a next one of its process, and that next one."""
+    rows = rows[np.argsort(process[rows], kind="stable")]
+    is_same = process[rows[:-1]] == process[rows[1:]]
+    return rows[:-1][is_same], rows[1:][is_same]
+
+
+def _overlap(process: Numbers, starts: Numbers, ends: Numbers, order: Rows) -> bool:
+    before, after = _pair_neighbours(process, order)
+    return bool(((ends[before] > starts[after]) & (ends[before] != NEVER)).any())
+
+
+def _find_moved(history: History) -> tuple[Rows, Rows]:
+    """Return the consecutive calls of a process that the input lists the other way round."""
+    before, after = _pair_neighbours(history.process, np.arange(len(history)))
+    is_moved = history.line[before] > history.line[after]
+    if history.file is not None:
+        first, second = history.file[before], history.file[after]
+        is_moved = np.where(first == second, is_moved, first > second)
+    return before[is_moved], after[is_moved]
+
+
+def _doubt_order(history: History, before: Rows, after: Rows, remedy: str) -> History:
+    if not len(before):
+        return history
+    tied = select_rows(history, np.concatenate([before, after]))
+    keys = frozenset((tied.key if tied.micro is None else tied.micro.key).tolist())
+    process = history.values.value(int(tied.process[0]))
+    cause = f"the unknown order of the calls that process {process} made at the same time"
+    return _add_suspect(history, Suspect(cause, remedy, keys))
+
+
+def _add_suspect(history: History, suspect: Suspect) -> History:
+    changed = replace(history, suspects=(*history.suspects, suspect))
+    return change_versioned(changed, partial(_add_suspect, suspect=replace(suspect, keys=None)))
