@@ -158,15 +158,17 @@ def _guess_events(guesses: Guesses) -> None:
     guesses.call_words, guesses.return_words = _split_event_words(event, guesses)
     link = guesses.assign("id", lambda field: _score_link(field, event, guesses))
     if link is None:
-        guesses.questions.append(
-            f"Does {event.name} distinguish invocations from returns? No field pairs them."
-        )
+        question = f"Does {event.name} distinguish invocations from returns? No field pairs them."
+        has_two_calls = not set(guesses.return_words).isdisjoint(event.at(guesses.calls))
+        guesses.add_question(question, is_evident=not has_two_calls)
         return
     guesses.roles["event"] = event
     guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
     returns = _pair(link, event, guesses) or {}
     guesses.returns = [returns.get(row, row) for row in guesses.calls]
-    if len(set(link.at(guesses.calls))) < len(guesses.calls):  # an id that repeats names a client
+    ids = link.at(guesses.calls)
+    if link.role != "call" and len(set(ids)) < len(ids) and (link.role or 2 * len(set(ids)) <= len(ids)):
+        # an id that often repeats names a client
         guesses.roles["process"] = guesses.roles.pop("id")
 
 

@@ -78,6 +78,10 @@ class Guesses:
     condition: Condition | None = None
     reply: Reply | None = None
     messages: Messages | None = None
+    marks: list[Field] = field(default_factory=list)
+    """The fields that only operations have. A record with none of them and no known function is no call."""
+    skipped: list[int] = field(default_factory=list)
+    """The records that are passed over by the text of their function, since the marks do not suffice."""
     copies: list[Field] = field(default_factory=list)
     """The unused fields that repeat a used one."""
     may_have_priorities: bool = False
@@ -125,7 +129,7 @@ class Guesses:
         taken = [*self.roles.values(), *self.iter_value_fields()]
         if self.condition:
             taken += filter(None, (self.condition.field, self.condition.result))
-        return [one for one in self.sample.fields if not any(map(one.overlaps, taken))]
+        return [one for one in self.sample.fields if not one.is_split and not any(map(one.overlaps, taken))]
 
     def assign(self, role: str, score: Callable[[Field], Any]) -> Field | None:
         """Give a role to the free field with the highest score, unless all scores are false."""

@@ -25,6 +25,9 @@ from dscheck.histories.mappings.draft.series import (
     START_WORDS,
     Numbers,
     Series,
+    are_bounds,
+    is_rising,
+    may_be_time,
     parse_clock,
     parse_duration,
     share_rising,
@@ -40,6 +43,8 @@ _MAX_CONCURRENCY: Final = 64
 """A unit for durations is implausible if it makes more operations than this run at once, on average."""
 _MAX_OVERLAP: Final = 0.05
 """Clients count as sequential if a smaller share of their calls overlap."""
+_MOST_OVERLAP: Final = 0.5
+"""If a greater share of a client's calls overlap, the times are probably misread."""
 _MIN_BUSY: Final = 0.3
 """An unnamed number is a duration only if clients would be busy for this share of the time."""
 
@@ -97,6 +102,11 @@ def guess_times(guesses: Guesses) -> None:
         return
     others = [field for field in free if not any(field.overlaps(clock.field) for clock in clocks)]
     durations = [duration for field in others if (duration := parse_duration(field, rows))]
+    # two durations may grow together too, but unlike times they do not rise in the course of the log
+    times = clocks or [one for one in durations if is_rising(one.numbers)]
+    bounds = [one for one in durations if any(are_bounds(one, time) for time in times if time is not one)]
+    clocks, durations = [*clocks, *bounds], [one for one in durations if one not in bounds]
+    others = [field for field in others if all(field is not one.field for one in bounds)]
     groups = {
         field: np.unique(texts, return_inverse=True)[1]
         for field in others
@@ -113,7 +123,32 @@ def guess_times(guesses: Guesses) -> None:
         is_evident = _is_evident(best, groups, guesses)
         for question in _iter_questions(best):
             guesses.add_question(question, is_evident=is_evident)
+        _check_duration(guesses, best)
     _guess_process(guesses, groups, best)
+    process = guesses.roles.get("process")
+    has_steps = "transaction" in guesses.roles  # which may all have the times of their transaction
+    if (
+        best
+        and process in groups
+        and not has_steps
+        and _share_overlapping(best, groups[process]) > _MOST_OVERLAP
+    ):
+        guesses.unanswered.append(
+            f"Are the times and their units right? Most calls overlap the next one of their {process.name}."
+        )
+
+
+def _check_duration(guesses: Guesses, reading: _Intervals) -> None:
+    """Ask whether a duration is a time: if the data allow that, and are too few to show it or contradict."""
+    if (duration := reading.series.get("duration")) is None or not duration.is_numeric:
+        return
+    [(role, clock)] = [(role, one) for role, one in reading.series.items() if role != "duration"]
+    if may_be_time(duration, clock):
+        other = "returned" if role == "invoked" else "invoked"
+        guesses.unanswered.append(
+            f"Is {duration.field.name} a duration, or a time like {clock.field.name}? If it is a time, give "
+            f"it as {other}=."
+        )
 
 
 def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Iterator[_Intervals]:

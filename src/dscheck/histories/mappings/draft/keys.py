@@ -91,7 +91,10 @@ def _is_consistent(written: set[tuple[str, str]], read: Sequence[tuple[str, str]
 
 
 def _is_first_operand(field: Field, guesses: Guesses) -> bool:
-    """Return whether the field follows the function, as in `GET a` and `get(a)`."""
+    """Return whether the field follows the function, as in `GET a` and `get(a)`, or begins its arguments."""
+    owners = [one for one in guesses.sample.fields if one.path == field.path[:-1]]
+    if field.path[-1] == 0 and owners and owners[0].role == "argument":
+        return True
     *owner, position = guesses.roles["function"].path if "function" in guesses.roles else [None]
     return isinstance(position, int) and field.path in ((*owner, position + 1), (*owner, "arg0"))
 

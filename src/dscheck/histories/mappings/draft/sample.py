@@ -41,6 +41,8 @@ class Field:
     cells: list[Any]
     is_group: bool = False
     """Whether its parts are fields too."""
+    is_split: bool = False
+    """Whether it is a list of arguments, and so no value itself."""
     instant: tuple[str, str] | None = None
     """The names of its parts, if they are seconds and nanoseconds. Its cells are then nanoseconds."""
 
@@ -68,6 +70,16 @@ class Field:
     def texts(self) -> list[str]:
         """The cells as text; "" for one that is absent, empty, null or a dash."""
         return ["" if is_empty(cell) or cell == "-" else str(cell) for cell in self.cells]
+
+    @property
+    def blanks(self) -> list[str | None]:
+        """The cells that stand for nothing."""
+        cells = {cell for cell, text in zip(self.cells, self.texts, strict=True) if not text}
+        return [None, *sorted(cells - {None})]
+
+    @cached_property
+    def is_text(self) -> bool:
+        return all(isinstance(cell, str | None) for cell in self.cells)
 
     @cached_property
     def has_decimal_commas(self) -> bool:
@@ -183,10 +195,24 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
         if field.path == ("text",) and len(names) > 1:  # logfmt, whose pairs are fields already
             parts = [{at: word for at, word in part.items() if at not in names} for part in parts]
         field = _join_instant(field, parts) or field
-        field.is_group = any(parts) and not field.instant
+        field.is_group = any(parts) and not field.instant and not _is_wrapped_value(field, parts)
         yield field
         if field.is_group:
             yield from _iter_fields(parts, field.path)
+
+
+def _is_wrapped_value(field: Field, parts: Sequence[dict[Any, Any]]) -> bool:
+    """Return whether cells such as `Some(5)` are values, rather than calls such as `get(a)`."""
+    if not all(part.keys() <= {0, "arg0"} for part in parts):
+        return False
+    callees = {part.get(0) for part in parts if "arg0" in part}
+    return len(callees) == 1 or (bool(callees) and field.role in ("value", "result"))
+
+
+def split_list(field: Field) -> list[Field]:
+    """Return the fields of the items of a field's lists, which then stand in its place."""
+    field.is_group = field.is_split = True
+    return list(_iter_fields(list(map(split_fields, field.cells)), field.path))
 
 
 def _is_one_object(cell: Any) -> bool:

@@ -34,9 +34,13 @@ _UNIT_WORDS: Final = {
     "ns": {"ns", "nano", "nanos", "nanoseconds"},
 }
 _MOSTLY: Final = 0.7
+_ENOUGH: Final = 6
+"""Fewer numbers often grow together by chance."""
+_CLOSELY: Final = 0.9
+"""A correlation of ranks above which one number grows with another."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Series:
     """The times or durations in a field."""
 
@@ -68,6 +72,47 @@ def share_rising(numbers: Numbers, tolerance: float = 0) -> float:
     return float((steps >= -tolerance).mean()) if len(steps) else 1
 
 
+def is_rising(numbers: Numbers) -> bool:
+    return share_rising(numbers) > _MOSTLY
+
+
+def are_bounds(first: Series, second: Series) -> bool:
+    """Return whether the data show that two numbers are the start and the end of calls, in either order.
+
+    An end is never before its start, and grows with it: their difference varies far less than they do.
+    """
+    if not (first.is_numeric and second.is_numeric and first.units == second.units):
+        return False
+    ones, others = _select_filled(first, second)
+    if len(ones) < _ENOUGH or not ((ones <= others).all() or (ones >= others).all()):
+        return False
+    spread = min(ones.std(), others.std())
+    return bool((ones - others).std() < spread / 2 and np.median(np.abs(ones - others)) < spread)
+
+
+def may_be_time(duration: Series, clock: Series) -> bool:
+    """Return whether what seems a duration is never below the time, or grows with it."""
+    durations, times = _select_filled(duration, clock)
+    if not len(times):
+        return False
+    if len(duration.units) == len(clock.units) == 1:
+        durations = durations * UNITS[duration.units[0]] / UNITS[clock.units[0]]
+    if clock.is_numeric and (durations >= times).all():
+        return True
+    if len(set(durations)) < min(len(times), _ENOUGH) or len(times) < 2:
+        return False
+    if len(times) < _ENOUGH:
+        return clock.is_numeric and bool((times - durations).std() < times.std() / 2)
+    ranks = [np.argsort(np.argsort(numbers)) for numbers in (durations, times)]
+    return bool(np.corrcoef(*ranks)[0, 1] > _CLOSELY)
+
+
+def _select_filled(first: Series, second: Series) -> tuple[Numbers, Numbers]:
+    """Return the numbers of the operations that have both."""
+    has_both = ~np.isnan(first.numbers + second.numbers)
+    return first.numbers[has_both], second.numbers[has_both]
+
+
 def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
     """Return the times in a field, if they are dates, Unix times, or numbers under the name of a time."""
     if field.share_filled(rows) < 0.5 or field.role == "duration":
@@ -89,7 +134,7 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
         field.role in ("invoked", "returned")
         or field.words == {"ts"}
         or is_bound
-        or (is_named and share_rising(numbers) > _MOSTLY)
+        or (is_named and is_rising(numbers))
     ):
         return Series(field, numbers, _list_units(field), is_numeric=True)
     return None

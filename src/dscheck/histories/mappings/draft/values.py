@@ -11,7 +11,7 @@ from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
 from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT, split_words
 from dscheck.histories.mappings.draft.guesses import Condition, Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
-from dscheck.histories.mappings.draft.sample import URL, Field, determines
+from dscheck.histories.mappings.draft.sample import URL, Field, determines, split_list
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
@@ -70,6 +70,18 @@ def _returns_value(function: Function) -> bool:
 
 def _has_argument(function: Function) -> bool:
     return function.needs_argument or function.argument is ArgumentKind.AMOUNT
+
+
+def split_argument_lists(guesses: Guesses) -> None:
+    """Make fields of the items of a list such as `[key, value]`, whose length depends on the function."""
+    for field in guesses.list_free():
+        if field.is_group or field.share_filled(guesses.calls) < 1:
+            continue
+        values = [parse_value(field.cells[row]) for row in guesses.calls]
+        lengths = [str(len(value)) if isinstance(value, list | tuple) else "" for value in values]
+        are_lists = set(lengths).isdisjoint(("", "0"))
+        if are_lists and len(set(lengths)) > 1 and determines(guesses.functions, lengths):
+            guesses.sample.fields.extend(split_list(field))
 
 
 def guess_values(guesses: Guesses) -> None:
@@ -232,6 +244,8 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
     flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*_FLAGS, ""}]
     operands = [field for field in own if field not in flags or field.words & (_FIRST_WORDS | _AMOUNT_WORDS)]
     argument = _build_argument(function, shared, operands, calls)
+    if isinstance(argument, tuple) and not argument[0].words & _FIRST_WORDS:
+        argument = _order_old_and_new(guesses, name, argument)
     if argument is not None:
         guesses.arguments[name] = argument
     elif function.needs_argument:
@@ -258,6 +272,22 @@ def _build_argument(
         return dict(zip(("from", "to", "amount"), fields, strict=True)) if len(fields) == 3 else None
     named = [field for field in own if field.words & (_VALUE_WORDS | _AMOUNT_WORDS)]
     return shared or (named[0] if named and _has_argument(function) else None)
+
+
+def _order_old_and_new(guesses: Guesses, name: str, pair: tuple[Field, ...]) -> tuple[Field, ...]:
+    """Put the expected value of a cas first: it is the one that more often repeats that of a plain write."""
+    written = {
+        source.texts[call]
+        for function, call, _ in guesses.iter_operations()
+        if isinstance(source := guesses.arguments.get(function), Field)
+    }
+    calls = [call for function, call, _ in guesses.iter_operations() if function == name]
+    repeats = {field: sum(text in written for text in field.at(calls)) for field in pair}
+    old, new = sorted(pair, key=repeats.__getitem__, reverse=True)
+    question = f"Is {old.name} the value that {name} expects, and {new.name} the new one?"
+    is_named = new.role == "value" and not old.words & _VALUE_WORDS and not repeats[new]
+    guesses.add_question(question, is_evident=is_named or repeats[old] > 2 * repeats[new])
+    return old, new
 
 
 def _guess_flag(operations: _Operations, name: str, function: Function) -> None:

@@ -12,7 +12,6 @@ from typing import Any, Final
 from dscheck.common.text import escape_unprintable
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT
 from dscheck.histories.mappings.draft.guesses import Guesses, Source
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
@@ -20,7 +19,8 @@ from dscheck.histories.mappings.fields import FieldPath, parse_value
 FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (
-    "record function argument result status message mapping fields_of parse_value parse read_record str"
+    "record function argument result status message field fields mapping fields_of parse_value parse "
+    "read_record all str"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
 _HEADER: Final = (
@@ -128,6 +128,13 @@ class _Writer:
         for text, name in self._guesses.function_names.items():
             yield f"    {_quote(text)}: {_quote(name)},"
         yield from ("}", "")
+        if rows := self._guesses.skipped:
+            field = self._roles["function"]
+            texts = dict.fromkeys(
+                field.cells[row] if field.is_text else str(field.cells[row]) for row in rows
+            )
+            yield "# The records that are passed over. None of them may be an operation."
+            yield from ("SKIPPED = [", *(f"    {_quote(text)}," for text in texts), "]", "")
         if self._guesses.outcomes:
             yield "# ok; fail (no effect); unknown (may have taken effect); absent (nothing was found)."
             yield '# With "failure" the history must pass both as fail and as unknown.'
@@ -179,8 +186,7 @@ class _Writer:
         return f"{owner}[{name}]" if is_item else f"{owner}.get({name})"
 
     def _write_text(self, field: Field) -> str:
-        is_text = all(isinstance(cell, str | None) for cell in field.cells)
-        return self._write_access(field) if is_text else f"str({self._write_access(field)})"
+        return self._write_access(field) if field.is_text else f"str({self._write_access(field)})"
 
     def _write_optional(self, field: Field) -> str:
         """Return the code for a field in which a dash means that there is nothing."""
@@ -205,28 +211,16 @@ class _Writer:
         if field is None:
             yield 'function = "txn"' if "micro" in self._roles else "function = None  # which field is it?"
             return
-        yield f"function = FUNCTIONS.get({self._write_text(field)})"
+        text = self._write_text(field)
+        yield f"function = FUNCTIONS.get({text})"
+        if self._guesses.skipped:
+            yield from (f"if function is None and {text} in SKIPPED:", "    return []")
         yield "if function is None:"
-        # Such a record may be an unknown operation, if it has a field that only operations have.
-        operands = (*self._guesses.iter_value_fields(), *filter(None, [self._roles.get("key")]))
-        operand = next((one for one in reversed(operands) if one.words and not one.overlaps(field)), None)
-        rows = sorted({*range(self._guesses.sample.size)} - {*self._guesses.calls, *self._guesses.returns})
-        texts = (text.lower() for one in self._guesses.sample.fields for text in one.at(rows))
-        duration = self._roles.get("duration")
-        if any(map(ERROR_TEXT.search, texts)) or (
-            duration and duration.words and duration.share_filled(rows)
-        ):
-            question = (
-                "Some records without a known function have a duration or an error. Are they operations?"
-            )
-            self._guesses.unanswered.append(question)
-        operand = duration if duration and duration.words and not duration.share_filled(rows) else operand
-        if operand is not None and not operand.share_filled(rows):
-            code = self._write_access(operand)
-            yield f"    return None if {code} else []  # None: unknown; []: no operation"
-        elif rows:
-            self._guesses.questions.append("Are the records without one of the FUNCTIONS all no operations?")
-            yield "    return []"
+        if marks := self._guesses.marks:
+            blanks = _quote_all(dict.fromkeys(blank for mark in marks for blank in mark.blanks))
+            yield "    # []: no operation; None: unknown, since the record has a field of one"
+            yield from ("    fields = [", *(f"        {self._write_access(one)}," for one in marks), "    ]")
+            yield f"    return [] if all(field in {blanks} for field in fields) else None"
         else:
             yield "    return None  # unknown; return [] for a record that is no operation"
 
@@ -256,7 +250,7 @@ class _Writer:
             return self._list_keywords(("outcome", "error"))
         assignment = f"status = {self._write_access(self._roles['outcome'])}"
         self._assignments.append(assignment)
-        is_blank = f"status in {_quote_all(_list_blanks(self._roles['outcome']))}"
+        is_blank = f"status in {_quote_all(self._roles['outcome'].blanks)}"
         outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), False)'
         if self._roles.get("error") is self._roles["outcome"]:  # a new message may be a timeout
             return [outcome, f"error=None if {is_blank} or str(status) in OUTCOMES else status"]
@@ -284,7 +278,7 @@ class _Writer:
     def _iter_condition(self) -> Iterator[str]:
         if (condition := self._guesses.condition) is None:
             return
-        is_set = f"{self._write_access(condition.field)} not in {_quote_all(_list_blanks(condition.field))}"
+        is_set = f"{self._write_access(condition.field)} not in {_quote_all(condition.field.blanks)}"
         expected = self._write_value(condition.field) if condition.is_expected_value else "None"
         yield f"if function == {_quote(condition.function)} and {is_set}:"
         yield f'    function, argument = "cas", ({expected}, argument)'
@@ -299,16 +293,11 @@ class _Writer:
         keywords = [*self._list_keywords(shared), *self._list_outcome()]
         yield from (f"    {line}" for line in _format_call("Return", [result, *keywords]))
         yield from self._iter_function()
+        if all(guesses.call_words):
+            yield f"if {self._write_text(self._roles['event'])} not in {_quote_all(guesses.call_words)}:"
+            yield "    return None  # neither an invocation nor a return"
         yield from self._iter_values("argument", guesses.arguments)
         yield from _format_call("Invoke", ["function", "argument", *self._list_keywords(("key", *shared))])
-
-
-def _list_blanks(field: Field) -> list[str | None]:
-    """Return the cells that stand for nothing in a field."""
-    blanks = {
-        cell for cell, text in zip(field.cells, field.texts, strict=True) if cell is not None and not text
-    }
-    return [None, *sorted(blanks)]
 
 
 def _format_call(name: str, arguments: Sequence[str]) -> list[str]:

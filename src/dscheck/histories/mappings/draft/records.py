@@ -1,0 +1,133 @@
+"""Check that each operation has one record: none is passed over, and no call is counted twice."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Final
+
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT
+from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.specifications.functions import Effect
+
+_MARK_ROLES: Final = ("process", "duration", "id", "key", "transaction", "outcome", "error")
+_MAX_MARKS: Final = 3
+"""The most fields that the draft's code examines in a record that the sample did not show."""
+_RANDOM_ID: Final = re.compile(r"(?=.*\d)(?=.*[a-z])[\w-]{8,}", re.IGNORECASE)
+
+
+def check_other_records(guesses: Guesses) -> None:
+    """Ask about the records without a known function that have a field of an operation, such as a client.
+
+    A line such as "listening on :8080" has none, and only such a record is passed over without a question.
+    """
+    function = guesses.roles.get("function")
+    if function is None:
+        return
+    rows = [
+        row
+        for row in range(guesses.sample.size)
+        if function.texts[row] not in guesses.function_names and not _is_return(row, guesses)
+    ]
+    marks = [field for role in _MARK_ROLES if (field := guesses.roles.get(role))]
+    marks = [one for one in dict.fromkeys([*marks, *guesses.iter_value_fields()]) if one is not function]
+    bounds = [guesses.roles[role] for role in ("invoked", "returned") if role in guesses.roles]
+    bounds = bounds if len(bounds) == 2 else []  # one time stamp is on every line of a log
+    doubtful = {row for mark in marks for row in _select_marked(mark, rows, guesses)}
+    if bounds:
+        doubtful |= set(_select_marked(bounds[0], _select_marked(bounds[1], rows, guesses), guesses))
+    for field in guesses.sample.fields:
+        doubtful.update(row for row in rows if ERROR_TEXT.search(field.texts[row].lower()))
+    harmless = [row for row in rows if row not in doubtful]
+    ranked = [*marks[:1], *bounds, *marks[1:]]
+    guesses.marks = [one for one in ranked if one.words and not one.share_filled(harmless)][:_MAX_MARKS]
+    guesses.skipped = sorted(doubtful) if guesses.marks else rows
+    if doubtful:
+        listed = shorten_input(", ".join(map(repr, dict.fromkeys(function.at(sorted(doubtful))))))
+        guesses.unanswered.append(
+            f"Are the records in which {function.name} is {listed} operations? They have fields of one, or "
+            "an error. If they are, move them from SKIPPED to FUNCTIONS."
+        )
+
+
+def _is_return(row: int, guesses: Guesses) -> bool:
+    return "event" in guesses.roles and guesses.roles["event"].texts[row] in guesses.return_words
+
+
+def _select_marked(field: Field, rows: Sequence[int], guesses: Guesses) -> list[int]:
+    """Return the records that have this field. Any text has a third word, so there the form must fit too."""
+    filled = [row for row in rows if field.texts[row]]
+    if field.words:
+        return filled
+    forms = set(map(_mask_digits, field.at([*guesses.calls, *guesses.returns])))
+    return [row for row in filled if _mask_digits(field.texts[row]) in forms]
+
+
+def _mask_digits(text: str) -> str:
+    return re.sub(r"\d+", "0", text)
+
+
+def check_repeated_calls(guesses: Guesses) -> None:
+    """Ask if two records may be one call: a retry, a line that was copied, or a call and its reply."""
+    if "function" not in guesses.roles and "micro" not in guesses.roles:
+        return
+    link = guesses.roles.get("id")
+    for field in filter(None, [link, *guesses.list_free()]):
+        if repeated := _find_repeated_id(field, guesses):
+            guesses.unanswered.append(
+                f"Are the records that share their {field.name}, such as {shorten_input(repeated)!r}, one "
+                "call? If so, return one operation for them, from the first start to the last end."
+            )
+            return
+    changes = [
+        call
+        for name, call, _ in guesses.iter_operations()
+        if name not in guesses.meanings or guesses.meanings[name].effect is not Effect.READ
+    ]
+    is_timed = not guesses.roles.keys().isdisjoint(("time", "invoked", "returned"))
+    if is_timed and _list_repeats(changes, lambda row: [one.texts[row] for one in guesses.sample.fields]):
+        guesses.unanswered.append(
+            "Are the records that agree in all fields one call? If so, remove the copies from the log."
+        )
+
+
+def _find_repeated_id(field: Field, guesses: Guesses) -> str:
+    """Return an id of a request that two calls have; "" if there is none, or the field is no such id."""
+    rows = [row for row in guesses.calls if field.texts[row]]
+    texts = field.at(rows)
+    is_named = field.role == "call"
+    may_be_id = any(word.endswith("id") for word in field.words) or all(map(_RANDOM_ID.fullmatch, texts))
+    if field.is_group or not (is_named or may_be_id):
+        return ""
+    process = guesses.roles.get("process")
+    clients = process.texts if process else [""] * guesses.sample.size
+    shared = _list_repeats(rows, lambda row: field.texts[row])
+    own = _list_repeats(rows, lambda row: (clients[row], field.texts[row]))  # each client may count from 1
+    if is_named and own and "transaction" not in guesses.roles:
+        return field.texts[own[0][0]]
+    if len(set(texts)) < 2 or 3 * len(set(texts)) < len(rows):  # a host or a session
+        return ""
+    for repeats in (shared, own):
+        if repeats and all(_is_one_request(group, guesses) for group in repeats):
+            return field.texts[repeats[0][0]]
+    return ""
+
+
+def _is_one_request(rows: Sequence[int], guesses: Guesses) -> bool:
+    """Return whether the records agree in the function, the key and the values, where they have them."""
+    fields = [guesses.roles.get(role) for role in ("function", "key", "micro")]
+    name = guesses.function_names.get(fields[0].texts[rows[0]], "") if fields[0] else ""
+    argument = guesses.arguments.get(name)
+    fields += argument if isinstance(argument, tuple) else [argument if isinstance(argument, Field) else None]
+    return all(len({*field.at(rows)} - {""}) <= 1 for field in fields if field)
+
+
+def _list_repeats(rows: Iterable[int], identify: Callable[[int], Any]) -> list[list[int]]:
+    """Return the groups of several records with the same identity."""
+    groups = defaultdict(list)
+    for row in rows:
+        groups[repr(identify(row))].append(row)
+    return [group for group in groups.values() if len(group) > 1]

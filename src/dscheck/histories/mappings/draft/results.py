@@ -1,0 +1,99 @@
+"""Question the guesses under which results would be wrong for their form alone."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Any, Final
+
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.fields import parse_value
+from dscheck.specifications.functions import ArgumentKind
+
+_MOST: Final = 0.75
+_SEVERAL: Final = 4
+"""Fewer values show no pattern."""
+_TOKEN: Final = re.compile(r"[\w.+-]+")
+_COMPOUND_KINDS: Final = (ArgumentKind.OLD_AND_NEW, ArgumentKind.TRANSFER)
+
+
+def check_results(guesses: Guesses) -> None:
+    """Compare the values that are read with those that are written. A real bug spoils only a few."""
+    if guesses.messages is not None:
+        return
+    is_counter = guesses.fit("counter")
+    arguments, results = set[str](), set[str]()
+    for name, call, end in guesses.iter_operations():
+        source, function = guesses.arguments.get(name), guesses.meanings.get(name)
+        if function is None:
+            continue
+        for part in source if isinstance(source, tuple) else [source]:
+            arguments.update(_read_cell(part, call, as_items=function.argument in _COMPOUND_KINDS))
+        if function.needs_result if is_counter else function.may_find_nothing:
+            results.update(_read_cell(guesses.results.get(name), end, as_items=False))
+    if is_counter:
+        _check_amounts(guesses, arguments, results - {"0"})
+    elif arguments:
+        _check_forms(guesses, arguments, results)
+    _check_lists(guesses)
+
+
+def _check_amounts(guesses: Guesses, amounts: set[str], counts: set[str]) -> None:
+    if len(amounts) >= _SEVERAL and len(counts) > 1 and len(counts & amounts) > _MOST * len(counts):
+        guesses.unanswered.append(
+            "Is the argument of an increment its amount? Reads repeat it, so it may be the new count."
+        )
+
+
+def _check_forms(guesses: Guesses, arguments: set[str], results: set[str]) -> None:
+    foreign = results - arguments
+    if wrapped := find_wrapped(foreign, arguments) or find_wrapped(arguments - results, foreign):
+        outer, inner = map(shorten_input, wrapped)
+        guesses.unanswered.append(
+            f"Are {outer!r} and {inner!r} the same value? Results that were never written differ from the "
+            "arguments only by such a wrapper. If so, unwrap the value."
+        )
+    elif len(foreign) > _MOST * len(results):
+        guesses.unanswered.append(
+            "Do the results have the form of the arguments? Most of them were never written. If the log "
+            "begins in mid-run, use --initial unknown."
+        )
+
+
+def find_wrapped(texts: Iterable[str], values: set[str]) -> tuple[str, str] | None:
+    """Return a text such as `Some(5)` or `b'5'` that has one of the values inside, and that value."""
+    by_tokens = {tuple(_TOKEN.findall(value)): value for value in sorted(values)}
+    sizes = {len(tokens) for tokens in by_tokens if tokens}
+    for text in sorted(texts):
+        tokens = _TOKEN.findall(text)
+        for size in sizes:
+            for start in range(len(tokens) - size + 1):
+                if value := by_tokens.get(tuple(tokens[start : start + size])):
+                    return text, value
+    return None
+
+
+def _check_lists(guesses: Guesses) -> None:
+    """Ask about a log without a key whose values are lists: `[k, v]` may be a key and a value."""
+    if "key" in guesses.roles:
+        return
+    for name, call, _ in guesses.iter_operations():
+        source, function = guesses.arguments.get(name), guesses.meanings.get(name)
+        if function is None or function.argument in _COMPOUND_KINDS or not isinstance(source, Field):
+            continue
+        if len(_read_cell(source, call, as_items=True)) > 1:
+            guesses.unanswered.append(
+                f"Is the list in {source.name} one value? If it holds the key too, give that as key=."
+            )
+            return
+
+
+def _read_cell(source: object, row: int, *, as_items: bool) -> list[str]:
+    """Return the value of a field as text, if it has one; with `as_items`, each item of a list."""
+    if not isinstance(source, Field) or not source.texts[row]:
+        return []
+    value: Any = parse_value(source.cells[row])
+    parts = value if as_items and isinstance(value, list | tuple) else [value]
+    return [str(part).removesuffix(".0") for part in parts if part is not None]

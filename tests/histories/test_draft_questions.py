@@ -1,0 +1,170 @@
+"""Logs that invite a wrong guess. Their unedited draft gives the right verdict, or asks."""
+
+import json
+
+import pytest
+
+from dscheck import verify
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.mappings.draft.drafting import draft_mapping
+from dscheck.histories.sources.records import ReadOptions
+
+EPOCH_MS = 1_777_888_800_000
+
+
+def check(folder, records, later=()):
+    """Verify the records, and some later ones, with the draft that the first ones give."""
+    log, code = folder / "service.jsonl", folder / "draft.py"
+    log.write_text("".join(json.dumps(record) + "\n" for record in records))
+    code.write_text(draft_mapping([log], ReadOptions()).source)
+    log.write_text("".join(json.dumps(record) + "\n" for record in (*records, *later)))
+    return verify(log, mapping=code)
+
+
+def asks(result, question):
+    return result.exit_code == 3 and question in str(result)
+
+
+def list_calls(*, is_stale=False, rounds=4):
+    """Writes to two keys, each followed by a read of it. The last read may return the key's first value."""
+    calls = [
+        {"client": (2 * number + step) % 3, "op": op, "key": "ab"[number % 2], "value": f"v{number}"}
+        for number in range(rounds)
+        for step, op in enumerate(("put", "get"))
+    ]
+    if is_stale:
+        calls[-1]["value"] = "v1"
+    return calls
+
+
+def timed(calls, start="start_ms", end="end_ms", origin=EPOCH_MS):
+    """Add times, so that the calls follow each other."""
+    return [
+        {**call, start: origin + 20 * number + number % 3, end: origin + 20 * number + 5 + number % 4}
+        for number, call in enumerate(calls)
+    ]
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+@pytest.mark.parametrize(
+    "names", [("sent_ms", "acked_ms"), ("issued_us", "acked_us"), ("t_ms", "elapsed_ms")]
+)
+def test_a_number_that_grows_with_the_start_is_the_end(tmp_path, names, is_stale):
+    result = check(tmp_path, timed(list_calls(is_stale=is_stale), *names, origin=7))
+    assert result.exit_code == int(is_stale)
+
+
+def test_in_a_few_records_a_number_that_is_never_below_the_start_is_a_question(tmp_path):
+    calls = [{"op": op, "value": value} for op, value in (("put", 1), ("put", 2), ("get", 1))]
+    assert asks(check(tmp_path, timed(calls, "sent_ms", "acked_ms", 7)), "Is acked_ms a duration")
+
+
+def test_a_duration_that_grows_with_a_time_of_another_origin_is_a_question(tmp_path):
+    records = timed(list_calls(is_stale=True), end="acked_ms")
+    records = [{**record, "client": None, "acked_ms": record["acked_ms"] - EPOCH_MS} for record in records]
+    assert asks(check(tmp_path, records), "Is acked_ms a duration")
+
+
+def test_two_durations_that_grow_together_are_no_times(tmp_path):
+    records = [
+        {**call, "start_ms": EPOCH_MS + 100 * number, "took_ms": took, "upstream_ms": took - 1}
+        for number, (call, took) in enumerate(zip(list_calls(), (50, 9, 70, 20, 80, 5, 60, 30), strict=True))
+    ]
+    assert check(tmp_path, records).exit_code == 0
+
+
+def test_calls_of_a_client_that_overlap_throughout_are_a_question(tmp_path):
+    records = [{**one, "end_ms": one["end_ms"] + 900} for one in timed(list_calls(is_stale=True))]
+    assert asks(check(tmp_path, records), "Most calls overlap")
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{"client": 0}, {"key": "a"}, {"start_ms": EPOCH_MS + 500, "end_ms": EPOCH_MS + 505}],
+    ids=["client", "key", "times"],
+)
+def test_a_record_with_a_field_of_an_operation_is_never_passed_over_in_silence(tmp_path, fields):
+    other = {"op": "probe", **fields}
+    assert asks(check(tmp_path, [*timed(list_calls()), other]), "op is 'probe'")
+
+
+def test_an_unknown_record_after_the_sample_is_an_error_if_it_has_a_client(tmp_path):
+    records = [{"op": "listening", "start_ms": EPOCH_MS}, *timed(list_calls())]
+    assert check(tmp_path, records, later=[{"op": "stopping", "start_ms": EPOCH_MS}]).exit_code == 0
+    with pytest.raises(HistoryError, match="does not know the record"):
+        check(tmp_path, records, later=[{"op": "probe", "client": 0}])
+
+
+def with_argument_lists(calls):
+    return [
+        {"client": call["client"], "op": call["op"]}
+        | (
+            {"args": [call["key"], call["value"]]}
+            if call["op"] == "put"
+            else {"args": [call["key"]], "result": call["value"]}
+        )
+        for call in calls
+    ]
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_list_of_arguments_is_split_into_the_key_and_the_value(tmp_path, is_stale):
+    assert check(tmp_path, timed(with_argument_lists(list_calls(is_stale=is_stale)))).exit_code == int(
+        is_stale
+    )
+
+
+def test_the_order_of_old_and_new_comes_from_the_data(tmp_path):
+    swaps = [
+        {"op": "cas", "args": ["a", "v2", "v7"], "result": True},
+        {"op": "get", "args": ["a"], "result": "v7"},
+    ]
+    records = [*with_argument_lists(list_calls()), *({"client": 0, **swap} for swap in swaps)]
+    assert check(tmp_path, timed(records)).exit_code == 0
+
+
+def test_pairs_in_a_log_without_a_key_are_a_question(tmp_path):
+    calls = [("put", "a", 1), ("put", "b", 2), ("get", "a", 1)]
+    records = [{"op": op, "value": [key, value]} for op, key, value in calls]
+    assert asks(check(tmp_path, timed(records)), "Is the list in value one value?")
+
+
+@pytest.mark.parametrize("wrapper", ["b'{}'", "Some({})", "'{}'", '["{}"]'])
+@pytest.mark.parametrize(("op", "count"), [("get", 4), ("get", 1), ("put", 4)])
+def test_a_wrapper_around_some_values_is_a_question(tmp_path, wrapper, op, count):
+    calls = list_calls()
+    for call in [call for call in calls if call["op"] == op][:count]:
+        call["value"] = wrapper.format(call["value"])
+    assert asks(check(tmp_path, timed(calls)), "only by such a wrapper")
+
+
+def list_increments(name, ids):
+    """Three increments and a read of 2: correct only if two of them are one call."""
+    calls = [{"client": 0, "op": "incr"}] * 3 + [{"client": 1, "op": "get", "value": 2}]
+    return timed([{**call, name: id} for call, id in zip(calls, ids, strict=True)])
+
+
+@pytest.mark.parametrize(
+    ("name", "ids"),
+    [("request_id", "abbc"), ("rid", "abbc"), ("token", ["9f2c61aa", "41ab07de", "41ab07de", "c07e55b1"])],
+)
+def test_a_request_id_that_occurs_twice_is_a_question(tmp_path, name, ids):
+    assert asks(check(tmp_path, list_increments(name, ids)), f"share their {name}")
+
+
+def test_clients_may_each_number_their_own_requests(tmp_path):
+    assert check(tmp_path, list_increments("request_id", [1, 2, 3, 1])).exit_code == 1
+
+
+def test_a_copied_line_is_a_question(tmp_path):
+    first, second, _, read = list_increments("note", "xxxx")
+    assert asks(check(tmp_path, [first, second, second, read]), "agree in all fields")
+
+
+def test_a_retry_among_events_is_a_question(tmp_path):
+    events = []
+    for call in list_increments("request_id", "abbc"):
+        link = {"request_id": call["request_id"]}
+        events.append({"event": "request", "op": call["op"], "ts": call["start_ms"], **link})
+        events.append({"event": "response", "value": call.get("value"), "ts": call["end_ms"], **link})
+    assert asks(check(tmp_path, events), "share their request_id")
