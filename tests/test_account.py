@@ -134,3 +134,11 @@ def test_strict_names_each_cause_and_the_way_out():
         "to accept such a run anyway, leave out --strict (in Python, strict=True)",
     ]
     assert (CHECKED + STRICT + HIDING).advice.endswith("and use --allow-vacuous")
+
+
+def test_a_doubt_of_vacuity_is_stored_like_any_other() -> None:
+    account = Account(untested=(Doubt.of_vacuity("no read succeeded", "record again"),))
+    assert account.doubts[0].is_vacuity
+    stored = {"reason": "nothing was tested: no read succeeded", "remedy": "record again"}
+    assert account.to_json()["untested"] == [stored]
+    assert Account.from_json(account.to_json()) == account

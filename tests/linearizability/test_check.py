@@ -205,6 +205,8 @@ def test_memory_is_a_hard_limit() -> None:
     [result] = check(build_hard_history(40), Slow(), limits=Limits(memory=1))
     assert result.verdict is Verdict.UNDECIDED
     assert "memory limit was reached" in result.covered
+    assert result.out_of_memory
+    assert "out_of_memory" not in result.to_json()
 
 
 def run_until_decided(run):

@@ -84,6 +84,13 @@ class Doubt:
 
     reason: str
     remedy: str = ""
+    is_vacuity: bool = field(default=False, compare=False, repr=False)
+    """Whether the run tested nothing, so that another run may make up for it.  It is not stored."""
+
+    @classmethod
+    def of_vacuity(cls, reason: str, remedy: str = "") -> Doubt:
+        """Return the doubt that nothing was tested."""
+        return cls(f"nothing was tested: {reason}", remedy, is_vacuity=True)
 
     def __str__(self) -> str:
         return f"{self.reason}; {self.remedy}" if self.remedy else self.reason
@@ -203,7 +210,8 @@ class Account:
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/account-json.md describes it."""
-        return {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
+        data = {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
+        return data | {"untested": [{"reason": one.reason, "remedy": one.remedy} for one in self.untested]}
 
     @classmethod
     def from_json(cls, data: Any) -> Account:

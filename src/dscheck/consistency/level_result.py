@@ -15,6 +15,7 @@ from dscheck.common.limits import STOP_REASONS
 from dscheck.common.verdict import Verdict
 
 TIME_LIMIT_REASON: Final = STOP_REASONS["time"]
+MEMORY_LIMIT_REASON: Final = STOP_REASONS["memory"]
 INTERRUPT_REASON: Final = STOP_REASONS["interrupted"]
 TRUNCATED_REASON: Final = "the rest of the history is missing"
 MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
@@ -101,8 +102,14 @@ class LevelResult:
     """Caveats on the verdict: vacuous reads, keys without a version order, ..."""
     vacuous: bool = False
     """Whether it holds only because nothing was recorded that could have violated it."""
+    untested_reason: str = ""
+    """What the history lacks to test this level in particular. In JSON it is only among the warnings."""
     interrupted: bool = False
     """Whether Ctrl-C stopped the check. The level is then undecided, or its explanation is brief."""
+    out_of_memory: bool = False
+    """Whether the memory limit stopped a check of linearizability, or kept any check from starting. In JSON
+    only `covered` says so.
+    """
     measures: Mapping[str, Any] = field(default_factory=dict)
     """Measurements, such as staleness quantiles and version counts."""
     seconds: float = 0.0
@@ -114,7 +121,7 @@ class LevelResult:
     def to_json(self) -> dict[str, Any]:
         """Return the result as plain data. The JSON schema calls the level `promise`."""
         data = {**asdict(self), "verdict": str(self.verdict), "measures": dict(self.measures)}
-        del data["account"], data["question"]
+        del data["untested_reason"], data["out_of_memory"], data["account"], data["question"]
         return {"promise": data.pop("level"), **data}
 
 
@@ -183,12 +190,18 @@ def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> Level
         covered=f"nothing; {reason}",
         algorithm=algorithm,
         interrupted=reason == INTERRUPT_REASON,
+        out_of_memory=reason == MEMORY_LIMIT_REASON,
     )
+
+
+def format_untested(level: str, reason: str) -> str:
+    """Return the warning that repeats a result's `untested_reason`."""
+    return f"{level} was not tested, as {reason}"
 
 
 def describe_abort(error: KeyboardInterrupt | MemoryError) -> str:
     """Return why a check was aborted: a limit, which its exception names, or Ctrl-C."""
-    return STOP_REASONS["memory"] if isinstance(error, MemoryError) else str(error) or INTERRUPT_REASON
+    return MEMORY_LIMIT_REASON if isinstance(error, MemoryError) else str(error) or INTERRUPT_REASON
 
 
 def append_doubts(covered: str, doubts: Iterable[str]) -> str:

@@ -29,7 +29,6 @@ from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
 """A comma, unless it separates the parameters of one level."""
-_NOTHING_TESTED: Final = "nothing was tested"
 _READ_WRITE_TYPES: Final = ("register", "cas-register", "set", "counter", "log", "list-append", "rw-register")
 _SETTLED_LEVELS: Final = ("convergent", "lossless")
 """If no read is marked as final, these levels take the last ones, which may rightly be stale."""
@@ -119,11 +118,11 @@ def check_run(
         phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
         return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
     if verification is None:
-        return _build_undecided(run, None, f"{_NOTHING_TESTED}: no call was recorded")
+        return _build_undecided(run, None, Doubt.of_vacuity("no call was recorded"))
     if verification.verdict is Verdict.VIOLATED:
         return _build_violated(verification)
     if not verification.account.obstacle and (reason := _find_vacuity(verification)):
-        doubt = Doubt(f"{_NOTHING_TESTED}: {reason}", "simulate for longer, or at a higher rate")
+        doubt = Doubt.of_vacuity(reason, "simulate for longer, or at a higher rate")
         verification = replace(verification, account=verification.account + Account(untested=(doubt,)))
     if verification.verdict is Verdict.HOLDS:
         return RunCheck(verification.verdict, _format_phrase(verification), verification)
@@ -177,15 +176,19 @@ def _find_vacuity(verification: Verification) -> str:
     return ""
 
 
-def _explain_undecided(verification: Verification) -> str:
-    if reason := verification.abort_reason or verification.account.obstacle:
-        return reason
+def _explain_undecided(verification: Verification) -> Doubt:
+    account = verification.account
+    if verification.abort_reason:
+        return Doubt(verification.abort_reason)
+    if account.obstacle:
+        return account.doubts[0] if account.doubts else Doubt(account.obstacle)
     result = next(result for result in verification.level_results if result.verdict is not Verdict.HOLDS)
-    return f"the check of {result.level} was inconclusive ({result.covered})"
+    return Doubt(f"the check of {result.level} was inconclusive ({result.covered})")
 
 
-def _build_undecided(run: Run, verification: Verification | None, reason: str) -> RunCheck:
+def _build_undecided(run: Run, verification: Verification | None, doubt: Doubt) -> RunCheck:
     if run.account.doubts:  # it reached a limit or did not recover
-        reason = run.account.doubts[0].reason
-    is_vacuous = reason.startswith(_NOTHING_TESTED)
-    return RunCheck(Verdict.UNDECIDED, "is undecided", verification, reason=reason, is_vacuous=is_vacuous)
+        doubt = run.account.doubts[0]
+    return RunCheck(
+        Verdict.UNDECIDED, "is undecided", verification, reason=doubt.reason, is_vacuous=doubt.is_vacuity
+    )

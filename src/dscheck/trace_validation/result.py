@@ -62,6 +62,8 @@ class Validation(Outcome):
     """The record at that line."""
     reasons: tuple[str, ...] = ()
     """Why it does not fit, or why it is undecided."""
+    last_write: str = ""
+    """The one of `reasons` that names the last step to change a variable that does not fit, if any."""
     finding: Finding | None = None
     """The property that is violated at that line, if that is the reason."""
     trace: Trace | None = None
@@ -78,6 +80,8 @@ class Validation(Outcome):
     seconds: float = 0.0
     liberties: Mapping[str, int] = field(default_factory=dict)
     """What the run assumes although the log does not show it, counted by kind, such as `hidden_steps`."""
+    liberties_summary: str = ""
+    """The same in one line, as the account of a run that fits has it among its assumptions."""
     coverage: Mapping[str, Mapping[str, bool]] = field(default_factory=dict)
     """For each `step`, `variable`, `message field` and `property`, by name: whether the log tested it."""
     failed_advisory: tuple[str, ...] = ()

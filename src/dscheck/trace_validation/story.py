@@ -306,7 +306,7 @@ def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Bu
     if followed.verdict is Verdict.VIOLATED:
         return [
             prefix + followed.reasons[0],
-            *(text for text in followed.reasons[1:] if " changed " not in text),
+            *(text for text in followed.reasons[1:] if text != followed.last_write),
         ]
     cause = "is beyond a bound or a fault budget, or needs a loss or a duplicate"
     if step.chosen:

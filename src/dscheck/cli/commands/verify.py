@@ -30,6 +30,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.databases import DATABASES, list_names
 from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
+from dscheck.consistency.level_result import MEMORY_LIMIT_REASON
 from dscheck.consistency.levels import NAMES, resolve
 from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request
@@ -124,17 +125,12 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
 
 def _may_succeed_out_of_core(result: Verification) -> bool:
     """Return whether the check ran out of memory and could be done out of core instead."""
-    reasons = [
-        result.abort_reason,
-        *(level.covered for level in result.filter_by_verdict(Verdict.UNDECIDED)),
-    ]
+    is_out_of_memory = result.abort_reason.startswith(MEMORY_LIMIT_REASON) or any(
+        level.out_of_memory for level in result.filter_by_verdict(Verdict.UNDECIDED)
+    )
     # Only linearizability without transactions (micro-operations) can be checked in partitions.
     is_local = set(result.requested_levels) <= {LEVEL} and result.history.micro is None
-    return (
-        is_local
-        and result.verdict is Verdict.UNDECIDED
-        and any("memory limit was" in reason for reason in reasons)
-    )
+    return is_local and result.verdict is Verdict.UNDECIDED and is_out_of_memory
 
 
 def _build_request(options: dict[str, Any]) -> Request:

@@ -90,15 +90,13 @@ class Activity:
     def list_doubts(self, decisions: Decisions) -> tuple[Doubt, ...]:
         """Return a doubt if nothing was tested."""
         if reason := self._find_vacuity(decisions.datatype, decisions.specification):
-            return (Doubt(f"nothing was tested: {reason}", _REMEDY),)
+            return (Doubt.of_vacuity(reason, _REMEDY),)
         if not self.has_values and self.has_id_call:
-            return (Doubt("nothing was tested: no id was read", _VALUES_REMEDY),)
+            return (Doubt.of_vacuity("no id was read", _VALUES_REMEDY),)
         if not self.has_values and self.has_storing_call and self.has_observing_call:
-            return (Doubt("nothing was tested: all values are empty", _VALUES_REMEDY),)
+            return (Doubt.of_vacuity("all values are empty", _VALUES_REMEDY),)
         if decisions.is_initial_unknown and not self.constrains_initial:
-            return (
-                Doubt("nothing was tested: some initial value explains any result", "check a longer log"),
-            )
+            return (Doubt.of_vacuity("some initial value explains any result", "check a longer log"),)
         return ()
 
     def _find_vacuity(self, datatype: str, specification: Specification | None) -> str:

@@ -102,5 +102,7 @@ def inherit_verdict(result: LevelResult, source: LevelResult) -> LevelResult:
         anomalies=source.anomalies,
         warnings=source.warnings,
         vacuous=source.vacuous,
+        untested_reason="",
         interrupted=False,
+        out_of_memory=False,
     )

@@ -86,7 +86,9 @@ def _check_tie_orders(
         note = f"{_TIES}: every order of them was tried"
         return replace(result, warnings=(*result.warnings, note))
     covered = f"{relaxed.covered}; {_TIES}, and their order is unknown"
-    return replace(result, verdict=Verdict.UNDECIDED, anomalies=(), covered=covered)
+    return replace(
+        result, verdict=Verdict.UNDECIDED, anomalies=(), covered=covered, out_of_memory=relaxed.out_of_memory
+    )
 
 
 def _check_by_positions(history: History, table: TransitionTable, budget: Budget) -> LevelResult:
@@ -119,6 +121,7 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
         warnings=(VACUOUS_WARNING,) if is_vacuous else (),
         vacuous=is_vacuous,
         interrupted=searched is not None and searched.stop == "interrupted" and not violations,
+        out_of_memory=searched is not None and searched.stop == "memory" and bool(undecided),
         measures=measures,
         seconds=budget.elapsed(),
     )

@@ -28,8 +28,8 @@ _REASONS: Final = {
     **STOP_REASONS,
     "leases": "only each key by itself was linearized, and keys from before the log may share a lease",
 }
-_UNTESTED: Final = Doubt(
-    "nothing was tested: no result depends on a write that is known to have taken effect",
+_UNTESTED: Final = Doubt.of_vacuity(
+    "no result depends on a write that is known to have taken effect",
     "record reads or conditional writes, with their results",
 )
 _BEFORE_THE_LOG: Final = (
@@ -76,6 +76,7 @@ def check(
         anomalies=tuple(anomalies),
         warnings=() if anomalies else _warn_of_untested_parts(history, store, compiled, events),
         vacuous=is_vacuous,
+        out_of_memory=outcome == "memory",
         measures={"keys": compiled.key_count, "watch events": events},
         seconds=budget.elapsed(),
         account=history.account + replace(account, untested=(_UNTESTED,) if is_vacuous else ()),

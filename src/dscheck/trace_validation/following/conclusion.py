@@ -23,7 +23,7 @@ from dscheck.trace_validation.following.decoding import (
 )
 from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
 from dscheck.trace_validation.result import Validation
-from dscheck.trace_validation.semantics.liberties import count_by_kind
+from dscheck.trace_validation.semantics.liberties import count_by_kind, describe_liberties
 from dscheck.trace_validation.semantics.matching import describe_record
 from dscheck.trace_validation.semantics.mismatch import Stage
 from dscheck.trace_validation.semantics.state import Location
@@ -114,14 +114,15 @@ class Conclusion:
     def describe_mismatch(self, dead_end: DeadEnd) -> Validation:
         mismatch, event = dead_end.mismatch, dead_end.event
         place = f"at {self._format_place(event.where)}" if event else "in its initial state"
-        reasons = [mismatch.text, *mismatch.details]
+        reasons, last_write = [mismatch.text, *mismatch.details], ""
         headline = f"{self._subject} {'do' if self._is_plural else 'does'} not fit {self._model} {place}"
         if finding := mismatch.finding:
             arguments = f" for {finding.arguments_text}" if finding.arguments else ""
             verb = "violate" if self._is_plural else "violates"
             headline, reasons = f"{self._subject} {verb} {finding.name}{arguments} {place}", []
         elif mismatch.cells:
-            reasons.append(_describe_last_write(dead_end))
+            last_write = _describe_last_write(dead_end)
+            reasons.append(last_write)
         if not finding:
             reasons += self._describe_other_violation()
         logs, nodes = len(self._attempt.logs), len(self._model.layout.nodes)
@@ -129,7 +130,7 @@ class Conclusion:
             reasons.append(f"there are {logs} logs for {nodes} nodes: is one missing?")
         reasons += self._remarks.warnings
         result = self._build(Verdict.VIOLATED, headline, reasons, dead_end.snapshot, self._build_account())
-        result = replace(result, finding=finding)
+        result = replace(result, finding=finding, last_write=last_write)
         if event and not finding:  # a step that violates a property was taken, and is in the trace
             rejected = build_rejected_step(self._model, mismatch, str(event.where))
             result = replace(result, rejected_step=rejected)
@@ -146,6 +147,7 @@ class Conclusion:
     ) -> Validation:
         length = None if self._request.keep_run else KEPT_MOVES
         trace, step_lines = build_trace(self._model, last, length) if last else (None, ())
+        liberties = last.state.liberties if last else {}
         return Validation(
             verdict=verdict,
             headline=headline,
@@ -157,7 +159,8 @@ class Conclusion:
             step_lines=step_lines,
             events=self._attempt.furthest,
             account=account,
-            liberties=count_by_kind(last.state.liberties if last else {}),
+            liberties=count_by_kind(liberties),
+            liberties_summary=describe_liberties(liberties),
             was_interrupted=self._attempt.was_interrupted,
             coverage=measure_coverage(self._attempt),
             failed_advisory=tuple(self._request.failed_advisory),

@@ -22,7 +22,7 @@ from dscheck.trace_validation.inputs.logs import Excerpt, open_log
 from dscheck.trace_validation.inputs.time_stamps import get_path, iter_paths
 from dscheck.trace_validation.request import Request
 from dscheck.trace_validation.result import Validation, find_worst
-from dscheck.trace_validation.semantics.liberties import LIBERTIES_PREFIX, Liberty, describe_liberties
+from dscheck.trace_validation.semantics.liberties import Liberty, describe_liberties
 from dscheck.trace_validation.semantics.matching import abridge
 
 if TYPE_CHECKING:
@@ -111,6 +111,8 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
             summed |= {name: is_covered or summed.get(name, False) for name, is_covered in parts.items()}
     doubts = () if worst.verdict is Verdict.VIOLATED else worst.account.untested
     events = sum(run.events for run in runs)
+    totals = {(Liberty[name.upper()], ""): count for name, count in liberties.items() if count}
+    liberties_summary = describe_liberties(totals)
     account = reading + Account(
         guesses=tuple(dict.fromkeys(guess for run in runs for guess in run.account.guesses)),
         left_out=(*_merge_omissions(runs), *list_uncovered(coverage)),
@@ -119,7 +121,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
             Exercise("event", events),
             *(one for one in worst.account.exercised if one.unit != "event"),
         ),
-        assumptions=_merge_assumptions(runs, liberties),
+        assumptions=_merge_assumptions(runs, liberties_summary),
         untested=tuple(Doubt(f"{worst.run}: {one.reason}", one.remedy) for one in doubts),
         warnings=_limit([f"{run.run}: {text}" for run in runs for text in run.account.warnings]),
         allow_vacuous=worst.account.allow_vacuous,
@@ -153,6 +155,7 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
         events=events,
         account=account,
         liberties=dict(liberties),
+        liberties_summary=liberties_summary,
         coverage=coverage,
         failed_advisory=failed_advisory,
         was_interrupted=len(runs) < count or runs[-1].was_interrupted,
@@ -178,11 +181,11 @@ def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
     yield from merged.values()
 
 
-def _merge_assumptions(runs: Sequence[Validation], liberties: Counter[str]) -> tuple[str, ...]:
-    texts = (text for run in runs for text in run.account.assumptions)
-    others = _limit([text for text in dict.fromkeys(texts) if not text.startswith(LIBERTIES_PREFIX)])
-    totals = {(Liberty[name.upper()], ""): count for name, count in liberties.items() if count}
-    return (*others, describe_liberties(totals)) if totals else others
+def _merge_assumptions(runs: Sequence[Validation], liberties_summary: str) -> tuple[str, ...]:
+    """Return the distinct assumptions of the runs, with one summary of liberties in place of theirs."""
+    texts = (text for run in runs for text in run.account.assumptions if text != run.liberties_summary)
+    others = _limit(list(dict.fromkeys(texts)))
+    return (*others, liberties_summary) if liberties_summary else others
 
 
 def _limit(texts: Sequence[str]) -> tuple[str, ...]:

@@ -8,7 +8,6 @@ from typing import Final
 
 from dscheck.common.formatting import plural
 
-LIBERTIES_PREFIX: Final = "liberties: "
 _MAX_SUBJECTS: Final = 4
 
 
@@ -57,4 +56,4 @@ def describe_liberties(liberties: Liberties) -> str:
             subjects[_MAX_SUBJECTS:] = ["..."]
         text = f"{plural(sum(counts.values()), noun)} {verb}"
         texts.append(f"{text} ({', '.join(subjects)})" if subjects else text)
-    return LIBERTIES_PREFIX + ", ".join(texts)
+    return f"liberties: {', '.join(texts)}" if texts else ""

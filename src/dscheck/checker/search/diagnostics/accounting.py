@@ -143,7 +143,7 @@ def _find_untested(result: Result) -> Iterator[Doubt]:
     are_vacuous = all(checked.name in vacuous for checked in result.properties)
     if result.is_partial and are_vacuous and NO_OPERATION in vacuous.values():
         limit = "--depth" if result.stop == "depth" else "the @bound"
-        yield Doubt(f"nothing was tested: {NO_OPERATION} within {limit}", f"raise {limit}")
+        yield Doubt.of_vacuity(f"{NO_OPERATION} within {limit}", f"raise {limit}")
     elif result.is_vacuous:
         remedy = "correct the properties, or choose parameters and limits that exercise them"
-        yield Doubt("nothing was tested: every property is vacuous", remedy)
+        yield Doubt.of_vacuity("every property is vacuous", remedy)

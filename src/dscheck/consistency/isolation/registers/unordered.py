@@ -12,11 +12,11 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck import _engine
 from dscheck.common.formatting import join_with_and, plural
-from dscheck.common.limits import STOP_REASONS, Budget, Limits
+from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.isolation_levels import LEVELS, Level, Order, canonicalize
 from dscheck.consistency.isolation.registers.cycles import (
@@ -33,12 +33,10 @@ from dscheck.consistency.isolation.registers.facts import (
 )
 from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
-    INTERRUPT_REASON,
     Anomaly,
     LevelResult,
     append_doubts,
     choose_verdict,
-    describe_abort,
 )
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import History
@@ -61,8 +59,13 @@ _MAX_KEYS_LISTED = 3
 _MINIMIZE_SECONDS = 5.0
 """Time for minimising a witness."""
 
-_SearchResult = tuple[tuple[Anomaly, ...], str | None]
-"""The anomalies, and the reason why the search stopped early, if it did."""
+
+class _SearchResult(NamedTuple):
+    anomalies: tuple[Anomaly, ...] = ()
+    abort_reason: str | None = None
+    """Why the search stopped before it had a verdict, if it did."""
+    interrupted: bool = False
+    """Whether Ctrl-C stopped the search or its explanation."""
 
 
 def check_levels(
@@ -85,10 +88,10 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         raise ValueError(f"unknown isolation level: {name}")
     start = time.process_time()
     anomalies = _select_direct_anomalies(transactions, level.base)
-    abort_reason = None
+    abort_reason, interrupted = None, False
     if level.base != "read-uncommitted" and not anomalies:
         find = _saturate if level.base in NEAR_LINEAR else _search
-        anomalies, abort_reason = find(transactions, level, limits)
+        anomalies, abort_reason, interrupted = find(transactions, level, limits)
     gaps = list(transactions.gaps)
     if level.order is Order.REAL_TIME and not transactions.history.ordered_in_time:
         gaps.append("the history has no real-time order between sessions")
@@ -102,7 +105,7 @@ def _check_level(transactions: TransactionFacts, name: str, limits: Limits) -> L
         anomalies=anomalies,
         warnings=tuple(gaps),
         vacuous=verdict is Verdict.HOLDS and not transactions.read_count,
-        interrupted=(abort_reason or "").startswith(INTERRUPT_REASON),
+        interrupted=interrupted,
         seconds=time.process_time() - start,
     )
 
@@ -124,21 +127,24 @@ def _saturate(transactions: TransactionFacts, level: Level, limits: Limits) -> _
         explain=_limit_minimize_seconds(limits),
     )
     if outcome.verdict == "holds":
-        return (), None
+        return _SearchResult()
     if outcome.verdict != "violated":
-        ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open)
-        return (), STOP_REASONS[outcome.verdict] + _describe_ambiguous_reads(
-            transactions, ambiguous_reads.most_common()
-        )
-    explainer, interrupted = LinkExplainer(transactions), INTERRUPT_REASON if outcome.interrupted else None
+        ambiguous_reads = Counter(key for _, key, _ in transactions.facts.open).most_common()
+        reason = STOP_REASONS[outcome.verdict] + _describe_ambiguous_reads(transactions, ambiguous_reads)
+        return _SearchResult(abort_reason=reason, interrupted=outcome.verdict == "interrupted")
+    explainer, interrupted = LinkExplainer(transactions), outcome.interrupted
     cycle = list_commit_cycles(outcome)[0] if outcome.cases else []
     if any(link.kind == "untold" for link, _ in cycle):  # the engine had no time to explain the edge
-        return (build_unexplained_anomaly(explainer, cycle),), interrupted
+        return _SearchResult((build_unexplained_anomaly(explainer, cycle),), interrupted=interrupted)
     try:
         anomaly = build_weak_level_anomaly(explainer, level, outcome)
     except ABORT_EXCEPTIONS as error:
-        return (build_unexplained_anomaly(explainer, cycle),), describe_abort(error)
-    return (anomaly,), interrupted
+        anomaly, interrupted = build_unexplained_anomaly(explainer, cycle), _is_ctrl_c(error)
+    return _SearchResult((anomaly,), interrupted=interrupted)
+
+
+def _is_ctrl_c(error: KeyboardInterrupt | MemoryError) -> bool:
+    return not isinstance(error, LimitReached | MemoryError)
 
 
 def _limit_minimize_seconds(limits: Limits) -> float:
@@ -157,17 +163,18 @@ def _search(transactions: TransactionFacts, level: Level, limits: Limits) -> _Se
         explain=_limit_minimize_seconds(limits),
     )
     if outcome.verdict == "holds":
-        return (), None
+        return _SearchResult()
     if outcome.verdict != "violated":
         remaining = f" with {plural(outcome.open, 'pair')} of writers still unordered" if outcome.open else ""
         reason = f"{STOP_REASONS[outcome.verdict]}{remaining}, after {plural(outcome.conflicts, 'conflict')}"
-        return (), reason + _describe_ambiguous_reads(transactions, outcome.ambiguous_keys)
-    explainer = LinkExplainer(transactions)
+        reason += _describe_ambiguous_reads(transactions, outcome.ambiguous_keys)
+        return _SearchResult(abort_reason=reason, interrupted=outcome.verdict == "interrupted")
+    explainer, interrupted = LinkExplainer(transactions), outcome.interrupted
     try:
         anomaly = build_anomaly_from_cases(explainer, outcome, list_cases(outcome))
     except ABORT_EXCEPTIONS as error:
-        return (build_anomaly_from_cases(explainer, outcome),), describe_abort(error)
-    return (anomaly,), INTERRUPT_REASON if outcome.interrupted else None
+        anomaly, interrupted = build_anomaly_from_cases(explainer, outcome), _is_ctrl_c(error)
+    return _SearchResult((anomaly,), interrupted=interrupted)
 
 
 def _describe_ambiguous_reads(transactions: TransactionFacts, reads: Sequence[tuple[int, int]]) -> str:

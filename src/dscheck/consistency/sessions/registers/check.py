@@ -245,6 +245,7 @@ def _check_level(
         anomalies=anomalies,
         warnings=worlds.list_warnings(level.name, is_violated=is_violated),
         vacuous=not is_violated and worlds.is_vacuous(level.name),
+        untested_reason="" if is_violated else worlds.explain_untested(str(level)),
         measures=measures,
         seconds=time.perf_counter() - start,
     )

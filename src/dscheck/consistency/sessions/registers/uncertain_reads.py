@@ -20,6 +20,7 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.formatting import plural
+from dscheck.consistency.level_result import format_untested
 from dscheck.consistency.sessions.accesses import PENDING, IntArray, SessionAccesses, extract_accesses
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.intervals import AccessTimes
@@ -165,12 +166,8 @@ class PossibleWorlds:
             warnings.append(f"nothing was {verb}, so no violation was possible")
         if counts["sessions"] == 1:
             warnings.append("the history has only one process, so no anomaly between processes was possible")
-        if level == "monotonic-writes" and not (counts["evidence"] or is_violated):
-            warnings.append(
-                "monotonic-writes was not tested, as the history does not show the order of writes"
-            )
-        if level == "consistent-prefix" and not (self._has_multi_read_transaction or is_violated):
-            warnings.append("consistent-prefix was not tested, as no operation read two keys")
+        if not is_violated and (reason := self.explain_untested(level)):
+            warnings.append(format_untested(level, reason))
         ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
         if count := len(self.thin_air):
             warnings.append(f"{plural(count, 'read')} returned a value that was never written")
@@ -189,9 +186,15 @@ class PossibleWorlds:
         counts = self.counts
         if not (counts["reads"] or self.has_ambiguous_reads or len(self.thin_air)) or not counts["writes"]:
             return True
-        return (level == "monotonic-writes" and not counts["evidence"]) or (
-            level == "consistent-prefix" and not self._has_multi_read_transaction
-        )
+        return bool(self.explain_untested(level))
+
+    def explain_untested(self, level: str) -> str:
+        """Return what the history lacks to test this level in particular; empty if it lacks nothing."""
+        if level == "monotonic-writes" and not self.counts["evidence"]:
+            return "the history does not show the order of writes"
+        if level == "consistent-prefix" and not self._has_multi_read_transaction:
+            return "no operation read two keys"
+        return ""
 
     @cached_property
     def _has_multi_read_transaction(self) -> bool:
