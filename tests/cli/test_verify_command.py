@@ -184,3 +184,47 @@ def test_lines_end_between_words_in_a_narrow_terminal(
     assert max(map(len, unwrapped.split("\n"))) > 100
     assert max(map(len, narrow.split("\n"))) <= 60
     assert narrow.split() == unwrapped.split()
+
+
+def save_run(folder: Path, description: str) -> Path:
+    (folder / "history.jsonl").write_text(SKEW, "utf-8")
+    (folder / "run.json").write_text(description, "utf-8")
+    return folder
+
+
+@pytest.mark.parametrize(
+    ("run", "name"),
+    [
+        ({"system": "PostgreSQL 15.18", "level": "repeatable-read"}, "postgres:repeatable-read"),
+        ({"system": "MariaDB 10.11", "level": "repeatable-read"}, "mysql:repeatable-read"),
+        ({"system": "mine", "level": "read-committed", "consistency": None}, "read-committed"),
+        (
+            {"system": "mine", "level": "serializable", "consistency": "snapshot-isolation"},
+            "snapshot-isolation",
+        ),
+    ],
+)
+def test_the_check_of_a_folder_names_the_level_of_its_run(
+    run: dict[str, str], name: str, tmp_path: Path
+) -> None:
+    folder = save_run(tmp_path, json.dumps({"schema": "dscheck.run/1", **run}))
+    strongest = dscheck("verify", folder)
+    assert strongest.exit_code == 1
+    assert f"the run asked for {run['level']}" in strongest.output
+    assert f"which holds; to check that level, use --consistency {name}\n" in strongest.output
+    advised = dscheck("verify", folder, "--consistency", name)
+    assert (advised.exit_code, "the run asked" in advised.output) == (0, False)
+
+
+@pytest.mark.parametrize(
+    "description",
+    [
+        "{",
+        '{"level": 3}',
+        '{"schema": "dscheck.run/1", "system": "Redis 7.0", "level": "primary"}',
+        '{"schema": "dscheck.run/1", "system": "mine", "level": "strict-serializable"}',
+    ],
+)
+def test_no_level_is_named_if_it_is_unknown_or_was_checked(description: str, tmp_path: Path) -> None:
+    result = dscheck("verify", save_run(tmp_path, description))
+    assert (result.exit_code, "the run asked" in result.output) == (1, False)

@@ -52,7 +52,7 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
     if workload_level:
         return verify(history, consistency=[workload_level])
     default = verify(history)
-    name = _find_consistency_name(system, level)
+    name = find_consistency_name(system, level)
     if name is None:
         return _explain_substitute(default, f"{system.name}'s {level!r} names no consistency level")
     requested, _ = resolve(name)
@@ -95,7 +95,7 @@ def _find_lost_writes(result: Verification, history: History, requested: str) ->
     return None
 
 
-def _find_consistency_name(system: type[System], level: str) -> str | None:
+def find_consistency_name(system: type[System], level: str) -> str | None:
     """Return the level's name for `verify`. Try `consistency_names`, `SYSTEM:LEVEL`, then `level` itself."""
     if level in system.consistency_names:
         return system.consistency_names[level]

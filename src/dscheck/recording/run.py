@@ -126,7 +126,9 @@ class Run:
                     "nodes": nodes,
                     "network": network.description,
                 }
-                metadata |= {"level": database.level, **self._describe_settings(), **outcome}
+                consistency = self.workload.verify_level or database.consistency_names.get(database.level)
+                metadata |= {"level": database.level, "consistency": consistency}
+                metadata |= {**self._describe_settings(), **outcome}
                 (folder / _METADATA_FILE).write_text(json.dumps(metadata, indent=2) + "\n", "utf-8")
         return folder / HISTORY_FILE
 

@@ -112,6 +112,10 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     budget = Budget(Limits(seconds=request.time))
     with located_errors(), options_as_flags("--format"):
         result = run(paths, request, on_read=show_warnings)
+    if not request.consistency and len(paths) == 1 and (paths[0] / "run.json").is_file():
+        from dscheck.cli.run_level import remark_on_run_level  # lazily: it loads the systems
+
+        result = remark_on_run_level(result, paths[0])
     try:
         with enforce_limits(budget.seconds_left):  # no memory limit: reporting the verdict needs little
             show(result.lines(verbose=verbose), err=_outputs.uses_stdout(output_files))
