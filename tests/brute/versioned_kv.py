@@ -126,7 +126,7 @@ class Call(NamedTuple):
         return self.end < other.start
 
     def returned(self, *, succeeded: bool = True, error: str | None = None, **fields: Any) -> bool:
-        if self.result is None:
+        if self.result in (None, {"succeeded": "unknown"}):
             return True
         if error or "error" in self.result:
             return self.result.get("error") == error

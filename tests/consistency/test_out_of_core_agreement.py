@@ -15,7 +15,6 @@ from command import dscheck
 from consistency.test_out_of_core import make_interval, verify_partitioned, write_file
 from dscheck import Recorder, Verification, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.specifications.catalogue import SPECIFICATIONS
 from histories.test_watched_errors import ABSENT, record_error
 from histories.test_watched_options import Directory, Entries
@@ -31,7 +30,7 @@ def summarise(result: Verification) -> tuple[Any, ...]:
     of_weaker = set().union(*by_level.values()) - of_requested
     kept = (one for one in account.left_out if one.may_hide_violation or one not in of_weaker)
     left_out = sorted((str(one), one.may_hide_violation) for one in kept)
-    has_anomaly = any(one.anomalies or EXCUSED in one.covered for one in result.level_results)
+    has_anomaly = any(one.anomalies or one.question for one in result.level_results)
     account = replace(account, guesses=(), left_out=(), untested=() if has_anomaly else account.untested)
     # partitions warn of the same things, but each with its own examples
     account = replace(account, warnings=("some",) if account.warnings and not has_anomaly else ())

@@ -36,7 +36,9 @@ class Example(NamedTuple):
     text: str
 
 
-def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> Example:
+def generate(
+    part: str, versions: str, seed: int, *, unknown_initial: bool, hides_refusals: bool = False
+) -> Example:
     random = Random(f"{part} {versions} {seed} {unknown_initial}")
     others = [name for name in PARTS if (name, versions) in VARIANTS]
     parts = random.sample(others, 4) if part == "mixed" else [part]
@@ -63,6 +65,10 @@ def generate(part: str, versions: str, seed: int, *, unknown_initial: bool) -> E
     edits = random.choice([0, 1, 2, 3, 4])
     for _ in range(edits):
         perturb(operations, random)
+    for operation in operations if hides_refusals else ():
+        is_refusable = operation["f"] in ("put", "delete", "expire", "renew", "revoke")
+        if is_refusable and operation.get("result") is not None and random.random() < 0.6:
+            operation["result"] = {"succeeded": "unknown"}
     tolerance, late = random.choice([(0, 0), (0, 0), (0.5, 0.5), (1, 1), (0.25, inf)])
     options = Options("tags" if versions == "none" else versions, tolerance, late, unknown_initial)
     written = [shorten(operation) if random.random() < 0.5 else operation for operation in operations]
@@ -213,6 +219,6 @@ def shorten(operation: Map) -> Map:
         short = {"f": "cas", "key": argument["key"], "argument": [argument["if_value"], argument["value"]]}
     result = operation.get("result", {})
     for name in ("value", "succeeded", "entries", "events"):
-        if result.keys() == {name} and function != "delete":
+        if result.keys() == {name} and function != "delete" and result != {"succeeded": "unknown"}:
             short["result"] = result[name]
     return operation | short

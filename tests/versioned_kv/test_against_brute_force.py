@@ -30,11 +30,23 @@ def find_verdict(example: Example, path: Path) -> str:
 @pytest.mark.parametrize("initial", ["empty", "unknown"])
 @pytest.mark.parametrize(("part", "versions"), VARIANTS)
 def test_verdicts_agree(part: str, versions: str, initial: str, tmp_path: Path) -> None:
-    path = tmp_path / "history.jsonl"
+    compare_verdicts(part, versions, initial, tmp_path / "history.jsonl")
+
+
+@pytest.mark.sampled(108, ci=11)
+@pytest.mark.parametrize("initial", ["empty", "unknown"])
+@pytest.mark.parametrize(("part", "versions"), VARIANTS)
+def test_verdicts_agree_if_calls_succeeded_or_were_refused(part, versions, initial, tmp_path) -> None:
+    compare_verdicts(part, versions, initial, tmp_path / "history.jsonl", hides_refusals=True)
+
+
+def compare_verdicts(part, versions, initial, path, *, hides_refusals=False) -> None:
     verdicts: Counter[str] = Counter()
-    wanted = scale_count(40 if initial == "empty" else 12)
+    wanted = scale_count(40 if initial == "empty" and not hides_refusals else 12)
     for seed in range(40 + 10 * wanted):
-        example = generate(part, versions, seed, unknown_initial=initial == "unknown")
+        example = generate(
+            part, versions, seed, unknown_initial=initial == "unknown", hides_refusals=hides_refusals
+        )
         try:
             holds = is_linearizable(example.operations, example.options, MAX_STATES)
         except TooLargeError:

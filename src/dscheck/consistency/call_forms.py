@@ -19,7 +19,6 @@ import numpy as np
 from dscheck._compat.aliases import is_called_by_dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.caveats.excuses import EXCUSED
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.function_names import canonicalise_functions
 from dscheck.consistency.verification import Verification
@@ -92,8 +91,8 @@ def check_in_form(form: CallForm, check: Callable[..., Verification]) -> Verific
     if full.verdict is Verdict.VIOLATED:
         with suppress(DscheckError):
             short = check(all_arguments=False)
-            is_excused = any(EXCUSED in result.covered for result in short.level_results)
-            return full if is_excused and short.verdict is Verdict.UNDECIDED else short
+            has_question = any(result.question for result in short.level_results)
+            return full if has_question and short.verdict is Verdict.UNDECIDED else short
     return full
 
 

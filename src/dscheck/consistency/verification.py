@@ -16,7 +16,6 @@ from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted,
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.caveats.excuses import find_excuse
 from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
@@ -135,6 +134,10 @@ class Verification(Outcome):
     def _requested(self) -> list[LevelResult]:
         return [result for result in self.level_results if result.level in self.requested_levels]
 
+    @property
+    def _question(self) -> str:
+        return next((result.question for result in self._requested if result.question), "")
+
     def _list_undecided(self) -> list[str]:
         names = (result.level for result in self.filter_by_verdict(Verdict.UNDECIDED))
         return [name for name in names if name not in MEASURING_LEVELS]
@@ -169,7 +172,7 @@ class Verification(Outcome):
             # the first level may still hold
             verb = "is not" if self.requested_levels[0] in violated else "violates"
             return f"{name} {verb} {join_with_and(violated)}"
-        if reason := find_excuse(self._requested) or self.account.obstacle:
+        if reason := self._question or self.account.obstacle:
             return f"{name} is undecided: {reason}"
         return f"{name} is undecided: the check could not determine whether it is {requested}"
 
@@ -183,7 +186,7 @@ class Verification(Outcome):
         groups = group_anomalies(self.level_results)
         evidence = format_evidence(self.history, groups)
         # An obstacle in the account makes all levels undecided alike, unless an anomaly was found.
-        do_levels_matter = groups or find_excuse(self._requested) or not self.account.obstacle
+        do_levels_matter = groups or self._question or not self.account.obstacle
         levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         blocks: list[Block] = [
             Figure(lambda: self._draw_anomalies(groups), [Preformatted(evidence)]),

@@ -11,7 +11,7 @@ from pathlib import Path
 from threading import current_thread, main_thread
 from typing import Any, Final
 
-from dscheck.common.account import Account, Omission
+from dscheck.common.account import Account
 from dscheck.common.cluster import Cluster
 from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible, reraise_interrupt
@@ -21,9 +21,8 @@ from dscheck.common.options import from_arguments
 from dscheck.common.resources import default_memory_to_check
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.call_forms import CallForm, check_in_form, detect_call_form
-from dscheck.consistency.caveats.alternative_readings import clear_doubts
 from dscheck.consistency.caveats.clock_resolution import qualify_by_resolution
-from dscheck.consistency.caveats.excuses import excuse_violations
+from dscheck.consistency.caveats.guesses import iter_readings
 from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.checked_results import check_with_needed_results
 from dscheck.consistency.checks import HistoryChecks
@@ -44,12 +43,11 @@ from dscheck.consistency.levels import (
     select_weakest,
 )
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
+from dscheck.consistency.readings import check_readings
 from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
-from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
 from dscheck.consistency.versioned_kv.advice import add_model_advice
-from dscheck.histories.accounting import with_account
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
@@ -152,14 +150,10 @@ def run(
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
             use_own_functions(has_undeclared_functions(request.model)),
         ):
-            original = to_history(source, **request.reader_options)
-            history = _choose_reading(original, request)
+            history = _choose_datatype(to_history(source, **request.reader_options), request)
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
     on_read(history)
-    is_values_only = history.format == "etcd" and history.metadata.datatype != "versioned-kv"
-    if is_values_only and request.model is None and original.versioned:
-        history = _doubt_revisions(history, original.versioned(), request, clock)
     try:
         request, form = _load_model(history, request, clock)
     except LimitReached as reached:
@@ -170,7 +164,7 @@ def run(
     return replace(result, seconds=clock.elapsed())
 
 
-def _choose_reading(history: History, request: Request) -> History:
+def _choose_datatype(history: History, request: Request) -> History:
     """Return the input as a `versioned-kv`, if it has such a reading and the request allows that type."""
     model = request.model
     name = canonical(model.name if isinstance(model, Specification) else str(model).partition(":")[0])
@@ -186,19 +180,7 @@ def _choose_reading(history: History, request: Request) -> History:
         is_wanted = is_linearizability and initial in (None, UNKNOWN_INITIAL)
     else:
         is_wanted = name == "versioned-kv"
-    return history.versioned() if is_wanted else replace(history, versioned=None)
-
-
-def _doubt_revisions(values: History, versioned: History, request: Request, clock: Budget) -> History:
-    """Add a doubt to the values of an etcd report, unless the whole report is linearizable."""
-    request = replace(request, consistency=(), initial=None, allow_vacuous=True)
-    if _check(versioned, request, clock, all_arguments=False).verdict is Verdict.HOLDS:
-        return values
-    whole, plain = format_option("model", "versioned-kv"), format_option("model", "kv")
-    remedy = f"check linearizability with {whole}, or only the values with {plain}"
-    reason = "no linearization was found that explains them"
-    doubt = Omission("revisions and conditions", len(versioned), reason, remedy, may_hide_violation=True)
-    return with_account(values, left_out=[doubt], warn=False)
+    return history.versioned() if is_wanted else history
 
 
 def _check(history: History, request: Request, clock: Budget, *, all_arguments: bool) -> Verification:
@@ -209,12 +191,12 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
             results = checks.check()
     except ABORT_EXCEPTIONS as error:
         return _build_unchecked(history, request, error)
-    results = excuse_missing_writes(state, results, checks.check_variant)
-    results = add_advice(state, excuse_violations(state, results, checks.check_variant))
+    readings = list(iter_readings(state, results))
+    state, results = check_readings(state, results, readings, checks.check_variant)
+    results = add_advice(state, results)
     if state.decisions.datatype == "kv":
         results = add_model_advice(state.history, results)
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
-    account, results = clear_doubts(account, state, results, checks.check_variant)
     return _build_result(state, checks, results, account)
 
 

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from dscheck._compat.history_fields import keep_former_fields
 from dscheck.common.account import Account, Omission
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.values import NIL, Codes, Values
@@ -159,34 +160,28 @@ class Event:
 
 
 @dataclass(frozen=True, slots=True)
-class OtherReadings:
-    """Alternative interpretations of an input whose ambiguous operations were read as indeterminate."""
+class Alternative:
+    """Another reading of the input, where the reader had to guess. See `histories/alternatives.py`.
 
-    omissions: tuple[Omission, ...]
-    """The account entries that cannot hide a violation if all of these histories pass."""
-    histories: tuple[History, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Suspect:
-    """Something that the reader did not use, and that may change the meaning of the operations on some keys.
-
-    A violation stands only if it remains without those keys.
+    One without `doubts` may explain a violation, which stands only if this reading has one too.
     """
 
     cause: str
     """A noun phrase, such as "the unused column delta"."""
-    remedy: str
+    remedy: str = ""
+    """The option that settles the question."""
     keys: frozenset[int] | None = None
-    """The codes of the keys, also of those inside transactions; None for all keys."""
-    reading: Callable[[], History] | None = None
-    """Builds the history as it would be with the suspected meaning, from the same `values`.
+    """Without a `change`, anything may have happened on the keys with these codes; None for all keys.
 
-    If it is given, a violation stands only if that history has one too. `keys` then count only where the
-    reading cannot be kept: see `stored_readings`.
+    With one, they count only where the change cannot be kept: see `stored_readings`.
     """
+    change: Callable[[History], History] | None = None
+    """Turns the history into this reading, with the same rows."""
+    doubts: tuple[Omission, ...] = ()
+    """If there are any, it may show a violation instead. They are cleared if all their readings pass."""
 
 
+@keep_former_fields(Alternative)
 @dataclass(frozen=True, slots=True)
 class History:
     """A history, stored as columns with one row per operation, in invocation order.
@@ -242,7 +237,6 @@ class History:
     """
     account: Account = field(default_factory=Account)
     """The reader's guesses and omissions, and the recorder's gaps in coverage. `verify` adds its own."""
-    other_readings: OtherReadings | None = None
     files: tuple[str, ...] = ()
     """The names of the files, if there are several."""
     file: npt.NDArray[np.int32] | None = None
@@ -251,8 +245,6 @@ class History:
     """For calls that `Recorder.watch` recorded, their options and other details: a `WatchedCall` or None."""
     final: npt.NDArray[np.bool_] | None = None
     """A mask of the final reads: those taken after the system has healed. None if no read is marked."""
-    suspects: tuple[Suspect, ...] = ()
-    """What the reader did not use, although it could explain a violation."""
     versioned: Callable[[], History] | None = None
     """Reads the same input as a `versioned-kv`, with the versions and conditions that this history lacks.
 
@@ -261,6 +253,8 @@ class History:
     """
     echoed: npt.NDArray[np.bool_] | None = None
     """A mask of the results that the reader has cleared because they repeat the argument, if any."""
+    alternatives: tuple[Alternative, ...] = ()
+    """The other readings of the input. A verdict stands only if they agree with it."""
 
     def __len__(self) -> int:
         return len(self.process)

@@ -1,7 +1,7 @@
 """Detect reads that are recorded as failed with a "not found" error.
 
 Many clients report a missing key as an error. Such a read may be the only evidence of a lost write, so the
-history must also pass when it counts as a successful read of nil. See `History.other_readings`.
+history must also pass when it counts as a successful read of nil. See `History.alternatives`.
 """
 
 from __future__ import annotations
@@ -9,18 +9,20 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account, Omission
+from dscheck.common.account import Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
-from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.accounting import count_omission
+from dscheck.histories.alternatives import Mask, with_alternatives, with_doubts
 from dscheck.histories.capture.watched_calls import WatchedCall, with_watched
-from dscheck.histories.history import FAIL, NEVER, OK, History, OtherReadings
+from dscheck.histories.history import FAIL, NEVER, OK, Alternative, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.meanings import may_mean, select_names
 
@@ -44,6 +46,29 @@ _FIRST_WORD: Final = re.compile(r'[\[\s]*(?:"([^"]*)|:*([^\s,\]]*))')
 _DECLARABLE: Final = re.compile(r"[\w./-]{1,60}")
 _MAX_DECLARED: Final = 3
 _RAISED_REMEDY: Final = "pass the exceptions that mean this as `not_found=` to `watch`, or `()` if none does"
+
+
+@dataclass(frozen=True, slots=True)
+class _FoundNothing:
+    """The reading in which some unsuccessful reads returned nil."""
+
+    mark: Callable[[History], Mask]
+
+    def __call__(self, history: History) -> History:
+        """Make the reads ok; those without a recorded return end after all other operations."""
+        rows = np.flatnonzero(self.mark(history))
+        outcome, returned = history.outcome.copy(), history.returned.copy()
+        outcome[rows] = OK
+        pending = rows[returned[rows] == NEVER]
+        returned[pending] = _find_latest(history.invoked, returned) + 1 + np.arange(len(pending))
+        times, watched = history.return_time, history.watched
+        if times is not None and history.invoke_time is not None:
+            times = times.copy()
+            times[pending] = _find_latest(history.invoke_time, times)
+        if watched is not None:
+            watched = watched.copy()
+            watched[rows] = [call and replace(call, error="") for call in watched[rows]]
+        return replace(history, outcome=outcome, returned=returned, return_time=times, watched=watched)
 
 
 def is_not_found_error(error: str) -> bool:
@@ -79,8 +104,11 @@ def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors
     sources = [str(history.values.value(code)) for code in np.unique(errors[is_missing]).tolist()]
     remedy = _suggest_remedy(sources)
     omission = count_omission(len(rows), "failed read", _REASON, remedy=remedy, may_hide=True)
-    readings = OtherReadings((omission,), (_with_successful(history, rows),))
-    return with_account(replace(history, other_readings=readings), left_out=[omission], warn=False)
+    return with_doubts(history, [omission], _FoundNothing(partial(_mark_rows, rows)), warn=False)
+
+
+def _mark_rows(rows: npt.NDArray[np.int64], history: History) -> Mask:
+    return np.isin(np.arange(len(history)), rows)
 
 
 def _suggest_remedy(errors: Sequence[str]) -> str:
@@ -133,65 +161,49 @@ def with_raised_reading(history: History, rows: Sequence[int]) -> History:
         )
         for name, count in counts.items()
     )
-    watched = history.watched.copy()
-    watched[rows] = [replace(call, error="") for call in watched[rows]]
-    readings = history.other_readings or OtherReadings((), (history,))
-    others = tuple(
-        replace(_with_successful(other, np.array(rows)), watched=watched) for other in readings.histories
-    )
-    readings = OtherReadings((*readings.omissions, *omissions), others)
-    return with_account(replace(history, other_readings=readings), left_out=omissions, warn=False)
+    # by their places in the input, since the history may have lost rows of it
+    places = frozenset(map(history.locate, rows))
+    return with_doubts(history, omissions, _FoundNothing(partial(_mark_places, places)), warn=False)
 
 
-def find_not_found_rows(history: History) -> set[int]:
-    """Return the rows that `with_not_found_reading` has marked."""
-    readings = history.other_readings
-    if (
-        readings is None
-        or readings.omissions[0].reason != _REASON
-        or len(readings.histories[0]) != len(history)
-    ):
-        return set()
-    return set(np.flatnonzero(readings.histories[0].outcome != history.outcome).tolist())
+def _mark_places(places: frozenset[tuple[str, int]], history: History) -> Mask:
+    marked = np.zeros(len(history), np.bool_)
+    for row in np.flatnonzero(history.outcome != OK).tolist():
+        marked[row] = history.locate(row) in places
+    return marked
 
 
-def without_not_found(account: Account) -> Account:
-    """Return the account without the omission of the reads whose error may mean "not found"."""
-    return replace(
-        account, left_out=tuple(omission for omission in account.left_out if omission.reason != _REASON)
-    )
+def mark_not_found(history: History) -> Mask:
+    """Return the unsuccessful reads that may have found nothing."""
+    marked = np.zeros(len(history), np.bool_)
+    for alternative in history.alternatives:
+        if isinstance(alternative.change, _FoundNothing):
+            marked |= alternative.change.mark(history)
+    return marked
 
 
-def combine_with_readings(
-    combine: Callable[[Sequence[History]], History], parts: Sequence[History]
-) -> History:
-    """Apply `combine` to the parts, and also to their alternative readings if they have any."""
-    combined = combine(parts)
-    omissions = tuple(
-        omission for part in parts if part.other_readings for omission in part.other_readings.omissions
-    )
-    if not omissions:
-        return combined
-    # a part with fewer readings than the others repeats its last one
-    readings = [part.other_readings.histories if part.other_readings else (part,) for part in parts]
-    others = tuple(
-        combine([histories[min(index, len(histories) - 1)] for histories in readings])
-        for index in range(max(map(len, readings)))
-    )
-    return replace(combined, other_readings=OtherReadings(omissions, others))
+def without_not_found(history: History) -> History:
+    """Return the history without the alternatives and doubts of the reads that may have found nothing."""
+    doubts = _list_doubts(history)
+    left_out = tuple(omission for omission in history.account.left_out if omission not in doubts)
+    others = tuple(one for one in history.alternatives if not isinstance(one.change, _FoundNothing))
+    return replace(history, account=replace(history.account, left_out=left_out), alternatives=others)
 
 
-def _with_successful(history: History, rows: npt.NDArray[np.int64]) -> History:
-    """Make the rows ok; those without a recorded return end after all other operations."""
-    outcome, returned = history.outcome.copy(), history.returned.copy()
-    outcome[rows] = OK
-    pending = rows[returned[rows] == NEVER]
-    returned[pending] = _find_latest(history.invoked, returned) + 1 + np.arange(len(pending))
-    times = history.return_time
-    if times is not None and history.invoke_time is not None:
-        times = times.copy()
-        times[pending] = _find_latest(history.invoke_time, times)
-    return replace(history, outcome=outcome, returned=returned, return_time=times, account=Account())
+def move_not_found(sources: Sequence[History], history: History, rows: Mask) -> History:
+    """Mark the rows of a history that come from the sources' reads that may have found nothing."""
+    doubts = tuple(doubt for source in sources for doubt in _list_doubts(source))
+    if not doubts:
+        return history
+    change = _FoundNothing(partial(_mark_rows, np.flatnonzero(rows)))
+    others = tuple(one for one in history.alternatives if not isinstance(one.change, _FoundNothing))
+    moved = Alternative(_REASON, change=change, doubts=doubts)
+    return with_alternatives(replace(history, alternatives=others), moved)
+
+
+def _list_doubts(history: History) -> list[Omission]:
+    alternatives = (one for one in history.alternatives if isinstance(one.change, _FoundNothing))
+    return [doubt for one in alternatives for doubt in one.doubts]
 
 
 def _find_latest(invoked: npt.NDArray[np.int64], returned: npt.NDArray[np.int64]) -> int:

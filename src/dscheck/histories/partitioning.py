@@ -12,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import Partitioner, cut_records, restore_records
+from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import CallScanner, WatchedCall
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.faults import pair_marked_faults, pair_nemesis_faults
@@ -30,7 +31,7 @@ from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
 from dscheck.histories.sources.files import CHUNK_BYTES
 from dscheck.histories.sources.size_limits import size_limits
-from dscheck.histories.stored_readings import StoredSuspect, export_suspects, restore_suspects
+from dscheck.histories.stored_readings import StoredAlternative, export_alternatives, restore_alternatives
 from dscheck.histories.vocabulary import use_vocabulary
 
 _MAX_BUCKETS: Final = 1024
@@ -52,7 +53,7 @@ class PartitionMetadata:
     tables: bytes
     """The engine's serialised function names and fault records."""
     final_lines: npt.NDArray[np.int64]
-    suspects: Sequence[StoredSuspect]
+    alternatives: Sequence[StoredAlternative]
 
     def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
         """Decode a partition.
@@ -70,7 +71,7 @@ class PartitionMetadata:
             history = expand_drains(replace(history, events=pair_nemesis_faults(notes)))
         else:
             history = replace(history, events=pair_marked_faults(notes))
-        return replace(history, suspects=restore_suspects(self.suspects, history)), back_to_back
+        return with_alternatives(history, *restore_alternatives(self.alternatives, history)), back_to_back
 
 
 class Partition(NamedTuple):
@@ -135,8 +136,7 @@ class PartitionedHistory:
             open_streaming(source, folder / "beginning", format, options) as (read_with, self._chunks),
         ):
             sample = vocabulary.finish(read_with(self._parse))
-        account = without_not_found(sample.account)  # each partition checks its own not-found reads
-        self.sample: History = replace(sample, account=account, other_readings=None)
+        self.sample: History = without_not_found(sample)  # each partition checks its own not-found reads
         """A few operations of each kind: enough to detect the data type of the whole history."""
         self.metadata = PartitionMetadata(
             sample.name,
@@ -145,7 +145,7 @@ class PartitionedHistory:
             self._conventions,
             self._tables,
             self._final_lines,
-            export_suspects(sample),
+            export_alternatives(sample),
         )
         self.too_large: list[int] = []
         """One input line for each key that `partitions` dropped, wholly or from some point on, as too large.

@@ -6,13 +6,11 @@ first, and only if they list the calls of that process in order.
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
-
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.history import FAIL, NEVER, History, Suspect, change_versioned, select_rows
+from dscheck.histories.alternatives import with_alternative_on_keys
+from dscheck.histories.history import FAIL, NEVER, Alternative, History, select_rows
 
 Numbers = npt.NDArray[np.int64]
 Rows = npt.NDArray[np.intp]
@@ -92,9 +90,4 @@ def _doubt_order(history: History, before: Rows, after: Rows, remedy: str) -> Hi
     keys = frozenset((tied.key if tied.micro is None else tied.micro.key).tolist())
     process = history.values.value(int(tied.process[0]))
     cause = f"the unknown order of the calls that process {process} made at the same time"
-    return _add_suspect(history, Suspect(cause, remedy, keys))
-
-
-def _add_suspect(history: History, suspect: Suspect) -> History:
-    changed = replace(history, suspects=(*history.suspects, suspect))
-    return change_versioned(changed, partial(_add_suspect, suspect=replace(suspect, keys=None)))
+    return with_alternative_on_keys(history, Alternative(cause, remedy, keys))

@@ -1,7 +1,6 @@
-"""The other readings of a history as plain data, which survive saving, merging and partitioning.
+"""The alternative readings of a history as plain data, which survive saving, merging and partitioning.
 
-An ambiguous input has several *readings*: histories that differ in a few outcomes or values (see
-`OtherReadings` and `Suspect`). Each is stored as its changes to the main history, by line number.
+Each `Alternative` is stored as its changes to the main history, by line number.
 """
 
 from __future__ import annotations
@@ -14,7 +13,9 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.history import FAIL, INFO, NEVER, OK, OUTCOMES, History, OtherReadings, Suspect
+from dscheck.common.account import Omission
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.history import FAIL, INFO, NEVER, OK, OUTCOMES, Alternative, History
 
 Lines = npt.NDArray[np.int64]
 VALUE_FIELDS: Final = ("key", "argument", "result")
@@ -31,8 +32,8 @@ class Change(NamedTuple):
     lines: tuple[int, ...]
 
 
-class StoredSuspect(NamedTuple):
-    """A `Suspect` with decoded keys, and with the changes that give its reading."""
+class StoredAlternative(NamedTuple):
+    """An `Alternative` without doubts, with decoded keys."""
 
     cause: str
     remedy: str
@@ -40,80 +41,85 @@ class StoredSuspect(NamedTuple):
     changes: tuple[Change, ...] | None = None
 
 
-class StoredReadings(NamedTuple):
-    """`OtherReadings`, with the text of each doubt and the changes that give each history."""
+class StoredDoubts(NamedTuple):
+    """The text of some doubts, and the changes of each alternative that must pass to clear them."""
 
     doubts: tuple[str, ...]
     histories: tuple[tuple[Change, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class _StoredReading:
-    """A reading that is built on demand.
-
-    The history may be only a sample of its file, so the changes are kept whole, to be exported again.
-    """
+class _StoredChanges:
+    """The history may be only a sample of its file, so the changes are kept whole, to be exported again."""
 
     changes: tuple[Change, ...]
-    history: History
 
-    def __call__(self) -> History:
-        return _apply_changes(self.changes, self.history)
+    def __call__(self, history: History) -> History:
+        return _apply_changes(self.changes, history)
 
 
-def export_suspects(history: History, lines: Lines | None = None) -> list[StoredSuspect]:
-    """Decode the suspects, for operations that move to `lines`. A reading that is too long is dropped."""
+def export_alternatives(history: History, lines: Lines | None = None) -> list[StoredAlternative]:
+    """Export the alternatives without doubts, for operations that move to `lines`.
+
+    One whose change cannot be stored keeps only its keys.
+    """
     stored = []
-    for suspect in history.suspects:
-        keys = None if suspect.keys is None else tuple(map(history.values.value, sorted(suspect.keys)))
-        changes = None
-        if lines is None and isinstance(suspect.reading, _StoredReading):
-            changes = suspect.reading.changes
-        elif suspect.reading is not None:
-            changes = _list_changes(history, suspect.reading(), history.line if lines is None else lines)
-        stored.append(StoredSuspect(suspect.cause, suspect.remedy, keys, changes))
+    for one in history.alternatives:
+        if one.doubts:
+            continue
+        keys = None if one.keys is None else tuple(map(history.values.value, sorted(one.keys)))
+        if lines is None and isinstance(one.change, _StoredChanges):
+            changes: tuple[Change, ...] | None = one.change.changes
+        else:
+            changes = _list_changes(history, one, history.line if lines is None else lines)
+        stored.append(StoredAlternative(one.cause, one.remedy, keys, changes))
     return stored
 
 
-def restore_suspects(stored: Iterable[StoredSuspect], history: History) -> tuple[Suspect, ...]:
-    """Invert `export_suspects`. Readings with the same cause, from several files, become one."""
-    suspects = []
-    readings: dict[Suspect, tuple[Change, ...]] = defaultdict(tuple)
+def restore_alternatives(stored: Iterable[StoredAlternative], history: History) -> list[Alternative]:
+    """Invert `export_alternatives`. Changes with the same cause, from several files, become one."""
+    alternatives = []
+    merged: dict[Alternative, tuple[Change, ...]] = defaultdict(tuple)
     for cause, remedy, keys, changes in stored:
-        suspect = Suspect(cause, remedy, None if keys is None else frozenset(map(history.values.code, keys)))
+        one = Alternative(cause, remedy, None if keys is None else frozenset(map(history.values.code, keys)))
         if changes is None:
-            suspects.append(suspect)
+            alternatives.append(one)
         else:
-            readings[suspect] += changes
-    suspects += [replace(one, reading=_StoredReading(changes, history)) for one, changes in readings.items()]
-    return tuple(suspects)
+            merged[one] += changes
+    return alternatives + [replace(one, change=_StoredChanges(changes)) for one, changes in merged.items()]
 
 
-def export_readings(history: History, lines: Lines) -> StoredReadings | None:
-    """Return the readings that would clear doubts; None unless all of them can be stored."""
-    if (readings := history.other_readings) is None:
+def export_doubts(history: History, lines: Lines) -> StoredDoubts | None:
+    """Export the alternatives that clear doubts, except for a doubt with one that cannot be stored."""
+    listed = [(one, _list_changes(history, one, lines)) for one in history.alternatives if one.doubts]
+    lost = {doubt for one, changes in listed if changes is None for doubt in one.doubts}
+    kept = [(one, changes) for one, changes in listed if changes is not None and set(one.doubts) - lost]
+    doubts = (_name_doubt(doubt) for one, _ in kept for doubt in one.doubts if doubt not in lost)
+    return StoredDoubts(tuple(dict.fromkeys(doubts)), tuple(changes for _, changes in kept)) if kept else None
+
+
+def restore_doubts(stored: StoredDoubts | None, history: History) -> list[Alternative]:
+    """Invert `export_doubts`, for the doubts in the history's account."""
+    if stored is None:
+        return []
+    doubts = tuple(one for one in history.account.left_out if _name_doubt(one) in stored.doubts)
+    return [
+        Alternative(doubts[0].reason, change=_StoredChanges(changes), doubts=doubts)
+        for changes in (stored.histories if doubts else ())
+    ]
+
+
+def _name_doubt(doubt: Omission) -> str:
+    return f"{doubt.what}: {doubt.reason}"
+
+
+def _list_changes(history: History, alternative: Alternative, lines: Lines) -> tuple[Change, ...] | None:
+    """Return how the alternative differs; None if changes cannot express it, or are too many."""
+    try:
+        other = alternative.change and alternative.change(history)
+    except HistoryError:
         return None
-    listed = (_list_changes(history, other, lines) for other in readings.histories)
-    stored = tuple(changes for changes in listed if changes is not None)
-    if len(stored) < len(readings.histories):
-        return None
-    return StoredReadings(tuple(f"{doubt.what}: {doubt.reason}" for doubt in readings.omissions), stored)
-
-
-def with_stored_readings(history: History, stored: StoredReadings | None) -> History:
-    """Invert `export_readings`. If the history has other readings already, the stored doubts remain."""
-    if stored is None or not stored.histories or history.other_readings is not None:
-        return history
-    doubts = tuple(one for one in history.account.left_out if f"{one.what}: {one.reason}" in stored.doubts)
-    rest = tuple(one for one in history.account.left_out if one not in doubts)
-    undoubted = replace(history, account=replace(history.account, left_out=rest))
-    others = tuple(_apply_changes(changes, undoubted) for changes in stored.histories)
-    return replace(history, other_readings=OtherReadings(doubts, others))
-
-
-def _list_changes(history: History, other: History, lines: Lines) -> tuple[Change, ...] | None:
-    """Return how the other history differs; None if changes cannot express it, or are too many."""
-    if not _is_comparable(history, other):
+    if other is None or not _is_comparable(history, other):
         return None
     groups: dict[tuple[str | int, int], list[int]] = defaultdict(list)
     for count, (field, code, row) in enumerate(_iter_differences(history, other)):
@@ -127,10 +133,15 @@ def _list_changes(history: History, other: History, lines: Lines) -> tuple[Chang
 
 
 def _is_comparable(history: History, other: History) -> bool:
-    """Return whether both have the same rows and steps, and no operation completes only in the other."""
-    is_aligned = np.array_equal(history.line, other.line) or np.array_equal(history.invoked, other.invoked)
-    if not is_aligned or (history.micro is None) != (other.micro is None):
+    """Return whether both have the same calls, steps and times, and no call is ok only in the other."""
+    if not np.array_equal(history.function, other.function) or (history.micro is None) != (
+        other.micro is None
+    ):
         return False
+    if history.return_time is not None and other.return_time is not None:
+        has_returned = (history.outcome == OK) & (other.outcome == OK)
+        if (history.return_time != other.return_time)[has_returned].any():
+            return False
     if history.micro is not None and other.micro is not None:
         steps, others = history.micro, other.micro
         if not (np.array_equal(steps.offsets, others.offsets) and np.array_equal(steps.value, others.value)):

@@ -67,12 +67,8 @@ class Vocabulary:
         names = [self.functions.get(name.lower(), name) for name in history.functions]
         functions = tuple(dict.fromkeys(names))
         numbers = np.array([functions.index(name) for name in names], history.function.dtype)
-        if readings := history.other_readings:
-            readings = replace(readings, histories=tuple(map(self._rename, readings.histories)))
         history = change_versioned(history, self._rename)
-        return replace(
-            history, functions=functions, function=numbers[history.function], other_readings=readings
-        )
+        return replace(history, functions=functions, function=numbers[history.function])
 
 
 _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)

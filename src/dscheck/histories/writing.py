@@ -12,6 +12,7 @@ from typing import IO, Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.account import Omission
 from dscheck.common.files import atomic_write
 from dscheck.histories.capture.options import without_options
 from dscheck.histories.capture.watched_calls import iter_watched
@@ -66,7 +67,7 @@ def write(
             reread = module.read(temp)
             doubts = (doubt for doubt in history.account.doubts if doubt not in reread.account.doubts)
             lost = [*list_losses(history, reread), *(f"the caveat that {doubt.reason}" for doubt in doubts)]
-            lost += _list_lost_suspects(history, reread)
+            lost += _list_lost_alternatives(history, reread)
             if history.metadata.node_failures != reread.metadata.node_failures:
                 lost.append("the finding that a node failed")
             if lost and not lossy:
@@ -93,20 +94,24 @@ def _with_advice_to_convert_again(history: History) -> History:
         is_reworded = remedy.startswith(_CONVERT_AGAIN) or not _READING_OPTION.search(remedy)
         return remedy if is_reworded else f"{_CONVERT_AGAIN}{remedy}"
 
-    left_out = (
-        replace(one, remedy=reword(one.remedy)) if one.may_hide_violation else one
-        for one in history.account.left_out
-    )
+    def reword_doubt(one: Omission) -> Omission:
+        return replace(one, remedy=reword(one.remedy)) if one.may_hide_violation else one
+
+    left_out = map(reword_doubt, history.account.left_out)
     return replace(
         history,
         account=replace(history.account, left_out=tuple(left_out)),
-        suspects=tuple(replace(one, remedy=reword(one.remedy)) for one in history.suspects),
+        alternatives=tuple(
+            replace(one, remedy=reword(one.remedy), doubts=tuple(map(reword_doubt, one.doubts)))
+            for one in history.alternatives
+        ),
     )
 
 
-def _list_lost_suspects(history: History, reread: History) -> list[str]:
-    kept = {(one.cause, one.reading is None) for one in reread.suspects}
-    causes = (one.cause for one in history.suspects if (one.cause, one.reading is None) not in kept)
+def _list_lost_alternatives(history: History, reread: History) -> list[str]:
+    kept = {(one.cause, one.change is None) for one in reread.alternatives}
+    explaining = (one for one in history.alternatives if not one.doubts)
+    causes = (one.cause for one in explaining if (one.cause, one.change is None) not in kept)
     return [f"the means to rule out {cause}" for cause in dict.fromkeys(causes)]
 
 

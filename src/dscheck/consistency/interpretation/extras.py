@@ -13,7 +13,7 @@ from dscheck.consistency.interpretation.python_containers import (
     without_initial_entries,
 )
 from dscheck.consistency.interpretation.queue_status import drop_status_calls, find_cleared_keys
-from dscheck.histories.capture.options import Excuse, without_options
+from dscheck.histories.capture.options import LeftOutOption, without_options
 from dscheck.histories.capture.watched_calls import iter_watched, with_all_arguments
 from dscheck.histories.history import History
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
@@ -29,7 +29,7 @@ def leave_out_extras(
     *,
     all_arguments: bool = False,
     is_mid_run: bool = False,
-) -> tuple[History, dict[int, Excuse]]:
+) -> tuple[History, dict[int, LeftOutOption]]:
     """Return the rest of the history, and by the code of a key, what could explain a violation on it.
 
     Args:
@@ -37,13 +37,13 @@ def leave_out_extras(
         is_mid_run: whether keys may exist before their first write.
     """
     functions = model.functions if isinstance(model, Specification) else ()
-    excuses: dict[int, Excuse] = {}
+    left_out_options: dict[int, LeftOutOption] = {}
     if is_own(model):
         history = without_initial_entries(history)
     elif not is_mid_run and _starts_empty(history, model):
         history = equate_default_with_nil(history)
     if model is None:
-        history, excuses = translate_container_calls(history)
+        history, left_out_options = translate_container_calls(history)
     if history.watched is not None:
         history = _restore_method_names(history, functions if is_own(model) else ())
         shown = with_all_arguments(history) if all_arguments else history
@@ -57,13 +57,13 @@ def leave_out_extras(
                 starts_empty=not is_mid_run and _starts_empty(history, model),
                 is_built_in=not is_own(model),
             )
-            excuses |= by_options
+            left_out_options |= by_options
     kept = drop_status_calls(history, functions)
     if kept is not history and "empty" not in functions:
-        excuses |= dict.fromkeys(
-            find_cleared_keys(history), Excuse("a call of empty, which may clear the queue")
+        left_out_options |= dict.fromkeys(
+            find_cleared_keys(history), LeftOutOption("a call of empty, which may clear the queue")
         )
-    return kept, excuses
+    return kept, left_out_options
 
 
 def build_call(history: History, row: int, specification: Specification) -> Call:

@@ -30,7 +30,7 @@ from dscheck.consistency.interpretation.initial_values import (
 from dscheck.consistency.interpretation.locks import warn_of_foreign_release
 from dscheck.consistency.interpretation.shapes import check_shapes
 from dscheck.consistency.request import Request
-from dscheck.histories.capture.options import Excuse
+from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.formats.encoding import from_json, to_json
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL
@@ -96,7 +96,7 @@ class Decisions:
 
     def apply_to(self, history: History) -> Interpretation:
         """Interpret a history in line with these decisions, and make those that are still open."""
-        return _run(PASSES, Interpretation(decisions=self, recorded=history, history=history))
+        return _run(PASSES, Interpretation(decisions=self, source=history, recorded=history, history=history))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,10 +104,12 @@ class Interpretation:
     """A history in the form that the checkers expect."""
 
     decisions: Decisions
+    source: History
+    """The history before all passes."""
     history: History
     recorded: History
     """The same rows with the keys, arguments and results that were recorded. Reports show these."""
-    excuses: Mapping[int, Excuse] = field(default_factory=dict)
+    left_out_options: Mapping[int, LeftOutOption] = field(default_factory=dict)
     """What was left out and could explain a violation, by the code of a recorded key."""
     warnings: tuple[str, ...] = ()
 
@@ -149,7 +151,9 @@ def interpret_as(
     decisions = Decisions(
         datatype=_name_for_checks(specification), specification=specification, is_guessed=is_guessed
     )
-    return _run(_VALUE_PASSES, Interpretation(decisions=decisions, recorded=history, history=history))
+    return _run(
+        _VALUE_PASSES, Interpretation(decisions=decisions, source=history, recorded=history, history=history)
+    )
 
 
 def _run(passes: Iterable[Pass], interpretation: Interpretation) -> Interpretation:
@@ -197,13 +201,13 @@ def has_undeclared_functions(model: str | Specification | None) -> bool:
 
 def _leave_out_extras(state: Interpretation) -> Interpretation:
     decisions = state.decisions
-    history, excuses = leave_out_extras(
+    history, left_out_options = leave_out_extras(
         state.history,
         decisions.model,
         all_arguments=decisions.all_arguments,
         is_mid_run=decisions.is_initial_unknown,
     )
-    return replace(state, history=history, recorded=history, excuses=excuses)
+    return replace(state, history=history, recorded=history, left_out_options=left_out_options)
 
 
 def _name_functions(state: Interpretation) -> Interpretation:

@@ -12,7 +12,7 @@ import numpy as np
 
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.interpretation.function_names import rename_functions
-from dscheck.histories.capture.options import Excuse
+from dscheck.histories.capture.options import LeftOutOption
 from dscheck.histories.capture.watched_calls import INITIAL_ENTRY, MEMBERSHIP, iter_watched
 from dscheck.histories.history import History, renumber_positions, select_rows
 from dscheck.histories.values import NIL
@@ -52,7 +52,7 @@ def equate_default_with_nil(history: History) -> History:
     return replace(history, argument=argument, result=result)
 
 
-def translate_container_calls(history: History) -> tuple[History, dict[int, Excuse]]:
+def translate_container_calls(history: History) -> tuple[History, dict[int, LeftOutOption]]:
     """Make a sequence a deque. Raises DscheckError if no data type has all the methods that were called."""
     container, functions = history.hints.get("container"), set(history.functions) - {MEMBERSHIP}
     if container == "mapping" and (others := functions & _UNCHECKED_MAPPING_METHODS) and functions != {"pop"}:
@@ -60,7 +60,7 @@ def translate_container_calls(history: History) -> tuple[History, dict[int, Excu
     if container != "sequence":
         return history, {}
     if functions <= _INDEXING:
-        excuse = Excuse("the first items of the list, or another index of the same item")
+        excuse = LeftOutOption("the first items of the list, or another index of the same item")
         return history, dict.fromkeys(np.unique(history.key).tolist(), excuse)
     if not functions <= {*_DEQUE_FUNCTIONS, *_INDEXING, *_UNCHECKED_SEQUENCE_METHODS}:
         return history, {}  # the user has renamed them

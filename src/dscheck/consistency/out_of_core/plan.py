@@ -83,7 +83,12 @@ class PartitionPlan:
         """Return a partition as it was recorded, and the lines of its back-to-back invocations."""
         history, back_to_back = self.metadata.restore(partition.records)
         if partition.continues:  # under another reading, the key could not have been cut here
-            history = replace(history, suspects=tuple(replace(one, reading=None) for one in history.suspects))
+            history = replace(
+                history,
+                alternatives=tuple(
+                    one if one.doubts else replace(one, change=None) for one in history.alternatives
+                ),
+            )
         return with_watched(history, partition.watched), back_to_back
 
     def list_cut_functions(self) -> tuple[list[int], list[int]]:

@@ -242,6 +242,9 @@ class _Aggregator:
             vacuous=vacuous,
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},
+            question=""
+            if self.first_violation
+            else next((one.question for one in results if one.question), ""),
             account=_sum_accounts([result.account for result in results]),
         )
 

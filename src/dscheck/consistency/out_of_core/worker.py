@@ -8,14 +8,12 @@ from typing import Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import OptionFormatter, format_keyword, use_formatter
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.call_forms import CallForm, detect_call_form
-from dscheck.consistency.caveats.alternative_readings import clear_doubts
 from dscheck.consistency.caveats.clock_resolution import Resolution, measure_resolution
-from dscheck.consistency.caveats.excuses import excuse_violations
+from dscheck.consistency.caveats.guesses import iter_readings
 from dscheck.consistency.caveats.vacuity import Activity, count_outcomes, measure_activity, measure_cut
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, undecided_if_holds
@@ -30,8 +28,8 @@ from dscheck.consistency.out_of_core.plan import (
     PartitionPlan,
     refuse,
 )
+from dscheck.consistency.readings import check_readings
 from dscheck.consistency.unknown_initial.advice import add_advice
-from dscheck.consistency.unknown_initial.missing_writes import excuse_missing_writes
 from dscheck.histories.formats.jepsen.maelstrom import infer_workload
 from dscheck.histories.history import History
 from dscheck.histories.partitioning import Partition
@@ -84,10 +82,8 @@ def _check(task: PartitionTask) -> PartitionResult:
     if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
         [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back)))
         result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
-    if not partition.continues:
-        [result] = excuse_missing_writes(state, [result], check)
-    [result] = add_advice(state, excuse_violations(state, [result], check))
-    _, [result] = clear_doubts(Account(), state, [result], check)
+    readings = list(iter_readings(state, [result], has_beginning=not partition.continues))
+    [result] = add_advice(*check_readings(state, [result], readings, check))
     activity = measure_activity(history, plan.decisions, lambda rows: check(state.without(rows)))
     if partition.is_continued:
         activity += measure_cut(history)

@@ -9,56 +9,49 @@ without relying on the calls that such writes could affect.
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import replace
 from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
 
 import numpy as np
 
-from dscheck.consistency.caveats.excuses import Check, excuse, select_violated
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.level_result import LevelResult
-from dscheck.consistency.levels import Family
+from dscheck.consistency.levels import Family, resolve
+from dscheck.consistency.readings import Reading
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Accesses, list_observed, list_written
 from dscheck.consistency.unknown_initial.search import propose
+from dscheck.histories.alternatives import forget_outcomes
 from dscheck.histories.history import NEVER, OK, History
-from dscheck.histories.unused_columns.ties import forget_outcomes
 from dscheck.histories.values import NIL
 
-_CAUSE: Final = "a write that began before the log or ended after it; to decide it, use a longer log"
 _ATOMIC_LEVELS: Final = ("linearizable", "strict-serializable")
 """At these levels, the effects of all calls that have ended amount to one initial value for each key."""
 
 
-def excuse_missing_writes(
-    state: Interpretation, results: list[LevelResult], check: Check
-) -> list[LevelResult]:
-    """Keep the violations that no missing write can explain."""
-    violated = select_violated(results)
-    if not (violated and state.decisions.is_initial_unknown):
-        return results
+def _allow_missing_writes(state: Interpretation) -> list[Interpretation]:
     margins = _mark_margins(state.history)
     if state.decisions.is_versioned:  # any result may depend on any write
         doubtful = outer = margins.early | margins.late
     else:
         outer = margins.early | _mark_new_results(state.history, margins.late)
         doubtful = outer | _mark_reads_of_old_versions(state)
-    if not doubtful.any():
-        return results
-    remaining = select_violated(check(state.change(partial(forget_outcomes, doubtful))))
-    if atomic := (violated.keys() - remaining.keys()).intersection(_ATOMIC_LEVELS):
-        later = select_violated(check(state.change(partial(forget_outcomes, outer)).without(margins.ended)))
-        remaining |= {level: later[level] for level in atomic & later.keys()}
+    variants = [state.change(partial(forget_outcomes, doubtful))]
+    levels = [resolve(name)[0] for name in state.decisions.levels]
+    default = "strict-serializable" if state.decisions.is_transactional else "linearizable"
+    atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
+    if atomic and doubtful.any() and state.history.ordered_in_time:
+        later = state.change(partial(forget_outcomes, outer)).without(margins.ended)
+        variants.append(later.decide(levels=atomic))
+    return variants
 
-    def confirm(result: LevelResult) -> LevelResult:
-        if result.level in remaining:
-            return _choose_witnesses(result, remaining[result.level])
-        return excuse(result, _CAUSE, is_accepted=state.recorded.account.allow_vacuous)
 
-    return [confirm(result) if result.level in violated else result for result in results]
+MISSING_WRITES: Final = Reading(
+    "a write that began before the log or ended after it",
+    "to decide it, use a longer log",
+    _allow_missing_writes,
+)
 
 
 class _Margins(NamedTuple):
@@ -126,12 +119,3 @@ def _mark_reads_of_old_versions(state: Interpretation) -> Rows:
         if len(versions) > 1:
             marked[list(chain.from_iterable(versions.values()))] = True
     return marked
-
-
-def _choose_witnesses(first: LevelResult, second: LevelResult) -> LevelResult:
-    """Return the anomalies of the second check, each in the words of the first if that has found it too."""
-    anomalies = []
-    for anomaly in second.anomalies:
-        rows = set(anomaly.witness.operations)
-        anomalies.append(next((one for one in first.anomalies if rows <= {*one.witness.operations}), anomaly))
-    return replace(first, anomalies=tuple(anomalies))

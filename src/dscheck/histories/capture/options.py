@@ -2,7 +2,7 @@
 
 `Recorder.watch` records calls such as `set(key, value, nx=True, ttl=5)`, but the built-in data types take no
 options. So the effect of each option is guessed from its name. Conditions on a key's existence, and the
-defaults of reads, are resolved from the history. Other options may excuse a violation on their key.
+defaults of reads, are resolved from the history. Other options may explain a violation on their key.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Effect(Enum):
 UNKNOWN_EFFECTS: Final = frozenset({Effect.UNCHECKED, Effect.SPREADS, Effect.UNKNOWN})
 
 
-class Excuse(NamedTuple):
+class LeftOutOption(NamedTuple):
     """Something that was left out, and could explain a violation on a key."""
 
     cause: str
@@ -109,7 +109,7 @@ def _classify(option: Option) -> Effect:
 
 def without_options(
     history: History, *, starts_empty: bool, is_built_in: bool = True
-) -> tuple[History, dict[int, Excuse]]:
+) -> tuple[History, dict[int, LeftOutOption]]:
     """List the options as left out, and decide what conditional writes and reads with a default did.
 
     Args:
@@ -122,7 +122,7 @@ def without_options(
     classify = cache(classify_options)
     effects = {row: classify(call) for row, call in iter_watched(history)}
     resolved, unclear = _resolve_outcomes(history, effects, starts_empty=starts_empty)
-    counts, excuses = Counter[tuple[str, Effect, bool]](), dict[int, Excuse]()
+    counts, options = Counter[tuple[str, Effect, bool]](), dict[int, LeftOutOption]()
     amounts, spreading = _find_amounts(history), ""
     keys = history.key.tolist()
     # the keys with an option that may do more than make them expire
@@ -143,9 +143,9 @@ def without_options(
             if effect is Effect.SPREADS:
                 spreading = cause
             elif effect not in (Effect.NONE, Effect.DEFAULT, Effect.CONDITION):
-                excuses[keys[row]] = Excuse(cause, is_expiry=keys[row] not in beyond_expiry)
+                options[keys[row]] = LeftOutOption(cause, is_expiry=keys[row] not in beyond_expiry)
     if spreading:
-        excuses = dict.fromkeys(keys, Excuse(spreading))
+        options = dict.fromkeys(keys, LeftOutOption(spreading))
     left_out = tuple(
         Omission(
             f"{plural(count, 'use')} of the option {shorten_input(name)}",
@@ -156,7 +156,7 @@ def without_options(
         )
         for (name, effect, may_hide), count in counts.items()
     )
-    return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), excuses
+    return replace(resolved, watched=None, account=history.account + Account(left_out=left_out)), options
 
 
 def _mark_calls(history: History, condition: Callable[[Function], bool]) -> npt.NDArray[np.bool_]:
@@ -180,19 +180,19 @@ def _find_amounts(history: History) -> set[tuple[int, str]]:
     }
 
 
-def mark_excused(history: History, excuses: Mapping[int, Excuse]) -> npt.NDArray[np.bool_]:
-    """Return the operations on the keys that have an excuse.
+def mark_affected(history: History, options: Mapping[int, LeftOutOption]) -> npt.NDArray[np.bool_]:
+    """Return the operations on the keys that have such an option.
 
-    If a key is only written, read and deleted, an expiry excuses only the reads that found no written value.
+    If a key is only written, read and deleted, an expiry affects only the reads that found no written value.
     """
-    excused = np.isin(history.key, list(excuses))
+    affected = np.isin(history.key, list(options))
     puts = _mark_calls(history, lambda one: one.overwrites)
     reads = _mark_calls(history, lambda one: one.is_lookup)
     is_other = ~(puts | reads | _mark_calls(history, lambda one: one.deletes_key))
-    keys = {key for key, excuse in excuses.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
+    keys = {key for key, excuse in options.items() if excuse.is_expiry} - set(history.key[is_other].tolist())
     found_nothing = reads & ((history.result == NIL) | ~np.isin(history.result, history.argument[puts]))
-    excused &= found_nothing | ~np.isin(history.key, list(keys))
-    return excused
+    affected &= found_nothing | ~np.isin(history.key, list(keys))
+    return affected
 
 
 def _resolve_outcomes(

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from array import array
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final, NamedTuple
 
@@ -187,15 +187,7 @@ def with_watched(history: History, calls: Mapping[int, WatchedCall]) -> History:
     column = np.full(len(history), None, object) if history.watched is None else history.watched.copy()
     for row, call in calls.items():
         column[row] = replace(call, error=column[row].error) if column[row] else call
-    return map_readings(history, lambda one: replace(one, watched=column))
-
-
-def map_readings(history: History, change: Callable[[History], History]) -> History:
-    """Apply a change to the history, and to its alternative readings."""
-    readings = history.other_readings
-    if readings is not None:
-        readings = replace(readings, histories=tuple(map(change, readings.histories)))
-    return replace(change(history), other_readings=readings)
+    return replace(history, watched=column)
 
 
 def with_all_arguments(history: History) -> History:

@@ -118,7 +118,7 @@ def build_history(
     fields, lines, unparsed = columns.get("skipped", ((), 0, 0))  # absent in a partition
     history = with_not_found_reading(history, _as_int64(columns["error_rows"]), _as_int64(columns["errors"]))
     remedy = "use history.edn, or keep only the operation lines and strip their prefix"
-    annotations = (name for name in fields if name != "error" or not history.other_readings)
+    annotations = (name for name in fields if name != "error" or not history.alternatives)
     left_out = [
         name_omission("field", annotations, ignored=True),
         count_omission(lines - unparsed, "line", "from other loggers", ignored=True),

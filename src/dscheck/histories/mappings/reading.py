@@ -32,9 +32,10 @@ from dscheck.common.mappings import (
 from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.reading import read_exact_table
-from dscheck.histories.history import History, Suspect
+from dscheck.histories.history import Alternative, History
 from dscheck.histories.mappings.events import Item, pair_events
 from dscheck.histories.mappings.fields import UnreadFields, read_whole, track
 from dscheck.histories.mappings.refusals import with_refusals
@@ -192,11 +193,11 @@ def _with_questions(history: History, questions: Sequence[str]) -> History:
     """Make both a pass and a violation undecided while the mapping has unanswered questions."""
     remedy = "answer it, and remove it from unanswered= in the mapping"
     causes = [f'the unanswered question "{question}"' for question in questions]
-    suspects = tuple(Suspect(cause, remedy, None) for cause in causes)
+    alternatives = (Alternative(cause, remedy) for cause in causes)
     omissions = [
         Omission(cause, 1, "a guess of the mapping", remedy, may_hide_violation=True) for cause in causes
     ]
-    return with_account(replace(history, suspects=history.suspects + suspects), left_out=omissions)
+    return with_account(with_alternatives(history, *alternatives), left_out=omissions)
 
 
 def _name_mapping(function: Callable[..., Any]) -> Guess:
@@ -367,6 +368,4 @@ def _find_first_steps(columns: Mapping[str, Column], lines: Sequence[int], item_
 
 def _without_times(history: History) -> History:
     """Drop times that only number the events."""
-    if readings := history.other_readings:
-        readings = replace(readings, histories=tuple(map(_without_times, readings.histories)))
-    return replace(history, invoke_time=None, return_time=None, other_readings=readings)
+    return replace(history, invoke_time=None, return_time=None)

@@ -5,15 +5,15 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import partial
+from functools import reduce
 from typing import Any, Final
 
 from dscheck.common.account import Guess
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import with_account
+from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import OK, READ, History, Suspect, change_versioned
+from dscheck.histories.history import OK, READ, Alternative, History
 from dscheck.histories.vocabulary import current_vocabulary
 
 INITIAL: Final = "initial"
@@ -26,7 +26,7 @@ _INITIAL_NAME: Final = re.compile(
 def with_initial_fields(
     history: History, documents: Sequence[Mapping[str, Any]], ignored: Collection[str] = ()
 ) -> History:
-    """Use an integer field `initial` as the initial value. Other fields that may hold one become suspects.
+    """Use an integer field `initial` as the initial value. Other fields that may hold one add alternatives.
 
     Args:
         documents: for each file, the fields beside its operations.
@@ -42,7 +42,7 @@ def with_initial_fields(
         history = with_account(history, guesses=[Guess(INITIAL, json.dumps(initial))])
         fields = [(name, value) for name, value in fields if name != INITIAL]
     unwritten = _collect_unwritten(history)
-    suspects = []
+    alternatives = []
     for name, value in fields:
         use = (
             f"give them with {format_option(INITIAL)} if it has any, and use {format_option('ignore', name)}"
@@ -51,15 +51,8 @@ def with_initial_fields(
         is_named = _INITIAL_NAME.fullmatch(name) and value not in (None, [], {})
         if is_named or keys:
             cause = f"the unused field {shorten_input(name)}, which may have initial values"
-            suspects.append(Suspect(cause, use, None if is_named else keys))
-    return _with_suspects(tuple(dict.fromkeys(suspects)), history)
-
-
-def _with_suspects(suspects: tuple[Suspect, ...], history: History) -> History:
-    # the versioned reading has other codes for its keys
-    on_all_keys = tuple(replace(suspect, keys=None) for suspect in suspects)
-    history = change_versioned(history, partial(_with_suspects, on_all_keys))
-    return replace(history, suspects=(*history.suspects, *suspects))
+            alternatives.append(Alternative(cause, use, None if is_named else keys))
+    return reduce(with_alternative_on_keys, dict.fromkeys(alternatives), history)
 
 
 def _iter_fields(
@@ -87,8 +80,8 @@ def _collect_unwritten(history: History) -> dict[str, set[int]]:
         return {(key, scalar) for key, code in pairs for scalar in _iter_scalars(history.values.value(code))}
 
     unwritten: dict[str, set[int]] = {}
-    if suspected := expand(read - written):
-        for key, scalar in suspected - expand(written):
+    if alternativeed := expand(read - written):
+        for key, scalar in alternativeed - expand(written):
             unwritten.setdefault(scalar, set()).add(key)
     return unwritten
 

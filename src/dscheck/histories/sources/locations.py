@@ -42,8 +42,6 @@ def unpack_lines(history: History, paths: Sequence[Path]) -> History:
     hints = dict(history.hints)
     if "warnings" in hints:
         hints["warnings"] = [_unpack_text(warning, names) for warning in hints["warnings"]]
-    if readings := history.other_readings:
-        readings = replace(readings, histories=tuple(unpack_lines(one, paths) for one in readings.histories))
     return replace(
         change_versioned(history, partial(unpack_lines, paths=paths)),
         line=lines,
@@ -51,7 +49,6 @@ def unpack_lines(history: History, paths: Sequence[Path]) -> History:
         files=names,
         hints=hints,
         account=replace(history.account, left_out=left_out),
-        other_readings=readings,
     )
 
 

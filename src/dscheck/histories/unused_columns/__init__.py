@@ -4,14 +4,13 @@ Most unused columns are harmless, such as a host name. But one may be the real o
 of the key. Detectors therefore look for *ties*: patterns by which a column's cells depend on the operations.
 
 A tied column may hide a violation, so it becomes a doubt in the account. If it may change what an operation
-means, it may also explain a violation, so it becomes a `Suspect`. Where the column's possible role is known,
-the checker settles both questions by checking a *reading*: the history that this role would give.
+means, it may also explain a violation. Where the column's possible role is known, the checker settles both
+questions by checking an `Alternative`: the history that this role would give.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import pairwise
 from typing import Any, Final
@@ -22,8 +21,9 @@ import numpy.typing as npt
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission, with_account
+from dscheck.histories.alternatives import with_alternatives, with_doubts
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import History, OtherReadings, Suspect
+from dscheck.histories.history import Alternative, History
 from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import clocks, flags, parameters, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
@@ -75,7 +75,7 @@ def with_unused_columns(
     named: Mapping[str, str] | None = None,
     is_mapped: bool = False,
 ) -> History:
-    """Return the history with its unused columns in the account, and with the suspects among them.
+    """Return the history with its unused columns in the account, and with their alternative readings.
 
     Args:
         columns: the cells of each unused column, one for each row of the input.
@@ -155,39 +155,29 @@ def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
 
 
 def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) -> History:
-    """Add the doubts, the readings that would clear them, and the suspects."""
-    omissions, suspects = [], list(history.suspects)
-    readings = history.other_readings or OtherReadings((), ())
-    # a tie marks operations by row, so it applies only to the readings that have the same rows
-    aligned = [history, *(other for other in readings.histories if np.array_equal(other.line, history.line))]
+    """Add the doubts and the alternative readings."""
     advise = _advise_mapping if noun == "field" else partial(_advise_table, history, _choose_interval(ties))
     for header, found in ties.items():
         name = f"{noun} {shorten_input(header)}"
         for tie in found:
             cause = f"the unused {name}, which {tie.phrase}"
-            suspects += _build_suspects(history, tie, cause, advise(header, tie))
-        if not (hiding := [tie for tie in found if tie.may_hide]):
-            continue
-        omission = Omission(
-            name, 1, f"not used, but {hiding[0].phrase}", advise(header, hiding[0]), may_hide_violation=True
-        )
-        omissions.append(omission)
-        clearing = [tie.cleared_by for tie in hiding if tie.cleared_by]
-        if len(clearing) == len(hiding):
-            others = (reading(other) for reading in clearing for other in aligned)
-            readings = OtherReadings((*readings.omissions, omission), (*readings.histories, *others))
-    history = replace(
-        history, suspects=tuple(suspects), other_readings=readings if readings.histories else None
-    )
-    return with_account(history, left_out=omissions)
+            history = with_alternatives(
+                history, *_iter_explanations(history, tie, cause, advise(header, tie))
+            )
+        if hiding := [tie for tie in found if tie.may_hide]:
+            reason, remedy = f"not used, but {hiding[0].phrase}", advise(header, hiding[0])
+            clearing = [tie.cleared_by for tie in hiding if tie.cleared_by]
+            doubt = Omission(name, 1, reason, remedy, may_hide_violation=True)
+            history = with_doubts(history, [doubt], *(clearing if len(clearing) == len(hiding) else ()))
+    return history
 
 
-def _build_suspects(history: History, tie: Tie, cause: str, remedy: str) -> Iterator[Suspect]:
+def _iter_explanations(history: History, tie: Tie, cause: str, remedy: str) -> Iterator[Alternative]:
     if tie.affected is not None:
         keys = frozenset(history.key[tie.affected].tolist()) if history.micro is None else None
-        yield Suspect(cause, remedy, keys)
-    if tie.excused_by is not None:
-        yield Suspect(cause, remedy, None, partial(tie.excused_by, history))
+        yield Alternative(cause, remedy, keys)
+    if tie.explained_by is not None:
+        yield Alternative(cause, remedy, change=tie.explained_by)
 
 
 def _choose_interval(ties: Mapping[str, Sequence[Tie]]) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
+from dscheck.histories.alternatives import fail_operations, forget_outcomes
 from dscheck.histories.history import OK
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.sources.column import Mask
@@ -24,14 +25,7 @@ from dscheck.histories.unused_columns.sample import (
     is_default,
     parse_boolean,
 )
-from dscheck.histories.unused_columns.ties import (
-    CONCLUSIVE,
-    Tie,
-    empty_results,
-    fail_operations,
-    forget_outcomes,
-    format_functions,
-)
+from dscheck.histories.unused_columns.ties import CONCLUSIVE, Tie, empty_results, format_functions
 from dscheck.specifications.functions import Effect
 
 _ERROR: Final = re.compile(r"fail|reject|refus|denied|abort|conflict|time.?out|timed.out|deadline|exception")
@@ -70,7 +64,7 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
         statuses="" if "" in failures else _format_statuses(successes, failures),
         may_hide=not is_common,
         cleared_by=partial(fail_operations, rows),
-        excused_by=partial(forget_outcomes, rows),
+        explained_by=partial(forget_outcomes, rows),
     )
 
 
@@ -80,7 +74,7 @@ def _build_failure_tie(phrase: str, rows: Mask) -> Tie:
         phrase=phrase,
         role="outcome",
         cleared_by=partial(fail_operations, rows),
-        excused_by=partial(forget_outcomes, rows),
+        explained_by=partial(forget_outcomes, rows),
     )
 
 
@@ -115,7 +109,7 @@ def find_remarks(sample: Sample, topic: Topic) -> Iterator[Tie]:
             phrase="is set on a few operations that may have failed",
             role="outcome",
             may_hide=False,
-            excused_by=partial(forget_outcomes, sample.mark(remarks)),
+            explained_by=partial(forget_outcomes, sample.mark(remarks)),
         )
 
 
@@ -159,7 +153,7 @@ def find_misses(sample: Sample, topic: Topic) -> Iterator[Tie]:
         may_deny = is_negative and is_about_reads and (is_contrasted or topic is Topic.PRESENCE)
         if results and (has_placeholders or may_deny):
             reading = partial(empty_results, sample.mark_alike(group))
-            yield Tie(phrase="may say that a read found nothing", cleared_by=reading, excused_by=reading)
+            yield Tie(phrase="may say that a read found nothing", cleared_by=reading, explained_by=reading)
 
 
 def find_hits(sample: Sample, topic: Topic) -> Iterator[Tie]:

@@ -10,6 +10,7 @@ from typing import Final
 
 import numpy as np
 
+from dscheck.histories.alternatives import forget_outcomes
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.redundancy import extract_template
 from dscheck.histories.unused_columns.sample import (
@@ -20,13 +21,7 @@ from dscheck.histories.unused_columns.sample import (
     group_rows,
     is_default,
 )
-from dscheck.histories.unused_columns.ties import (
-    Tie,
-    empty_results,
-    forget_outcomes,
-    format_functions,
-    set_amounts,
-)
+from dscheck.histories.unused_columns.ties import Tie, empty_results, format_functions, set_amounts
 from dscheck.histories.unused_columns.versions import is_revision
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
@@ -65,7 +60,7 @@ def find_amount(sample: Sample, topic: Topic) -> Iterator[Tie]:
         yield Tie(
             phrase=f"has numbers for {format_functions(rows)}, which has no argument",
             may_hide=False,
-            excused_by=partial(set_amounts, bare, sample.column, sample.codes),
+            explained_by=partial(set_amounts, bare, sample.column, sample.codes),
         )
 
 
@@ -128,7 +123,7 @@ def find_variation(sample: Sample, topic: Topic) -> Iterator[Tie]:
     elif is_evident or topic is Topic.PARAMETER:
         yield Tie(phrase=phrase, affected=unusual)
     else:
-        yield Tie(phrase=phrase, may_hide=False, excused_by=partial(forget_outcomes, unusual))
+        yield Tie(phrase=phrase, may_hide=False, explained_by=partial(forget_outcomes, unusual))
 
 
 def find_write_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
@@ -160,7 +155,7 @@ def find_default(sample: Sample, topic: Topic) -> Iterator[Tie]:
         rows |= sample.mark({cell}) & (history.result == default) & ~is_written_to_key
     if rows.any():
         phrase = "may be what a read returns if it finds nothing"
-        yield Tie(phrase=phrase, may_hide=False, excused_by=partial(empty_results, rows))
+        yield Tie(phrase=phrase, may_hide=False, explained_by=partial(empty_results, rows))
 
 
 def _estimate_agreement(sample: Sample, usual: set[str], reads: int) -> float:

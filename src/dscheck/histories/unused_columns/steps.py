@@ -13,12 +13,13 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.histories.alternatives import Change
 from dscheck.histories.history import READ, SCAN, History, select_rows
 from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns.headers import guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant
 from dscheck.histories.unused_columns.sample import Sampler
-from dscheck.histories.unused_columns.ties import Reading, Tie
+from dscheck.histories.unused_columns.ties import Tie
 from dscheck.histories.unused_columns.versions import find_key_part
 from dscheck.histories.values import NIL
 
@@ -61,11 +62,11 @@ class StepSampler:
         if not sample.cells or is_redundant(sample):
             return
         for tie in find_key_part(sample, guess_topic(header, sample)):
-            assert tie.excused_by is not None
-            reading = partial(self._change_keys, tie.excused_by)
-            yield replace(tie, cleared_by=reading, excused_by=reading)
+            assert tie.explained_by is not None
+            reading = partial(self._change_keys, tie.explained_by)
+            yield replace(tie, cleared_by=reading, explained_by=reading)
 
-    def _change_keys(self, reading: Reading, history: History) -> History:
+    def _change_keys(self, reading: Change, history: History) -> History:
         micro = history.micro
         if micro is None or len(micro.key) != len(self._steps):  # a reading that has other steps
             return history

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
 
 from dscheck.common.formatting import join_with_and
-from dscheck.histories.history import FAIL, INFO, NEVER, History
+from dscheck.histories.alternatives import Change
+from dscheck.histories.history import History
 from dscheck.histories.sources.column import Codes, Column, Mask
 from dscheck.histories.unused_columns.sample import Row
 from dscheck.histories.values import NIL
-
-Reading = Callable[[History], History]
-"""Turns a history into the one that results if the column has some role."""
 
 CONCLUSIVE: Final = 1e-4
 """If the chance that a pattern is a coincidence is below this, it is a tie whatever the header says."""
@@ -36,9 +34,9 @@ class Tie:
     """The value of the option `outcomes` under which the column is the outcome."""
     may_hide: bool = True
     """Whether ignoring the column may hide a violation."""
-    cleared_by: Reading | None = None
+    cleared_by: Change | None = None
     """The column hides nothing if the history also passes under this reading."""
-    excused_by: Reading | None = None
+    explained_by: Change | None = None
     """The column explains a violation if this reading has none."""
     affected: Mask | None = None
     """The operations whose meaning it may change in an unknown way. A violation on their keys is in doubt."""
@@ -57,24 +55,6 @@ def estimate_chance(hits: int, expected: float, trials: int) -> float:
     if hits < trials:
         divergence += (1 - rate) * math.log((1 - rate) / (1 - usual))
     return math.exp(-trials * divergence)
-
-
-def fail_operations(rows: Mask, history: History) -> History:
-    """The reading in which these operations failed, unless their outcome is unknown."""
-    return replace(
-        history, outcome=np.where(rows & (history.outcome != INFO), np.uint8(FAIL), history.outcome)
-    )
-
-
-def forget_outcomes(rows: Mask, history: History) -> History:
-    """The reading in which the outcome of these operations is unknown, unless they failed."""
-    rows = rows & (history.outcome != FAIL)
-    return replace(
-        history,
-        outcome=np.where(rows, np.uint8(INFO), history.outcome),
-        returned=np.where(rows, NEVER, history.returned),
-        result=np.where(rows, NIL, history.result),
-    )
 
 
 def empty_results(rows: Mask, history: History) -> History:

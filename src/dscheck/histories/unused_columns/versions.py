@@ -87,7 +87,7 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Tie]:
             role="" if sample.history.has_keys and topic is not Topic.SCOPE else "key",
             may_hide=topic is Topic.SCOPE or chance < SUGGESTIVE,
             cleared_by=reading,
-            excused_by=reading,
+            explained_by=reading,
         )
 
 

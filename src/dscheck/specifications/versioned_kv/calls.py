@@ -47,6 +47,7 @@ _RESULTS: Final = {
     "revoke": ("succeeded",),
     "compact": ("error",),
 }
+_REFUSABLE: Final = ("put", "delete", "expire", "renew", "revoke")
 _NULL_MEANS_ABSENT: Final = ("previous", "if_value", "value")
 _NOT_IN_STEPS: Final = {*_CONDITIONS, "ttl", "revision", "error"}
 
@@ -61,8 +62,9 @@ class ParsedCall:
         if call.function == "cas" and not _is_conditional(self.argument):
             raise DscheckError("cas needs a condition, such as if_value")
         self.result: Map | None = None
-        """None if it is unknown."""
-        if call.result is not UNKNOWN:
+        """None if it is unknown, or says only that the call succeeded or was refused."""
+        is_either = self.function in _REFUSABLE and _is_success_unknown(call.result)
+        if call.result is not UNKNOWN and not is_either:
             self.result = self._parse_result(self.function, self.argument, call.result)
 
     def list_values(self, *names: str) -> list[Any]:
@@ -173,6 +175,10 @@ def expand_argument(function: str, argument: Any, key: Any = None) -> Map:
             f"{function} has two keys, {format_literal(key)} and {format_literal(expanded['key'])}"
         )
     return expanded | {"key": key}
+
+
+def _is_success_unknown(result: Any) -> bool:
+    return isinstance(result, dict | Fields) and _require_map("", result) == {"succeeded": "unknown"}
 
 
 def _expand_result(function: str, result: Any) -> Any:

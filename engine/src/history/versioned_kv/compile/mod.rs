@@ -17,7 +17,7 @@ use self::values::{Fields, Invalid, Parsed, Scalar, Values, expected, invalid};
 use self::watches::Stream;
 use super::conflict::{Conflict, Kind};
 use super::operation::{
-    ANONYMOUS, Field, Key, Moment, Operation, Origin, Schema, Span, Step, Versions, visit_steps,
+    ANONYMOUS, Entry, Field, Key, Moment, Operation, Origin, Schema, Span, Step, Versions, visit_steps,
 };
 use super::partition::split_by_key;
 use crate::history::reading::pool::{self, NIL};
@@ -217,10 +217,15 @@ impl<'a> Compiler<'a> {
         if row.key != NIL && call.key.replace(row.key).is_some_and(|key| key != row.key) {
             return invalid("the argument has another key than the operation");
         }
+        let may_be_refused = matches!(row.function, "put" | "cas" | "delete" | "expire" | "renew" | "revoke")
+            && call.result.take_only("succeeded", "unknown");
         if row.function != "watch" {
             call.revisions.extend(self.take_revision(&mut call.result, "revision")?);
         }
         self.dispatch(row.function, &mut call)?;
+        if may_be_refused {
+            call.steps = allow_refusal(call.steps);
+        }
         let revision = call.revisions.first().copied();
         if call.revisions.iter().any(|&other| Some(other) != revision) {
             self.report(call.conflict(Kind::Inconsistent));
@@ -325,6 +330,16 @@ impl<'a> Compiler<'a> {
     fn report(&mut self, conflict: Conflict) {
         self.conflict.get_or_insert(conflict);
     }
+}
+
+/// Turns the steps of a successful call into those of one that is refused if one of its checks fails.
+fn allow_refusal(success: Vec<Step>) -> Vec<Step> {
+    let failed_checks = success.iter().filter_map(|step| match step {
+        Step::Guard(conditions, true) => Some(Step::Guard(conditions.clone(), false)),
+        Step::Read(cell, Entry::PRESENT) => Some(Step::Read(*cell, Entry::ABSENT)),
+        _ => None,
+    });
+    failed_checks.fold(success.clone(), |others, failed| vec![Step::Either(others, vec![failed])])
 }
 
 /// Replaces the values of pending writes that occur nowhere else, which makes those writes interchangeable.

@@ -112,6 +112,16 @@ impl<'a> Fields<'a> {
         self.rest.iter().any(|(field, code)| **field == *name.as_bytes() && *code != NIL)
     }
 
+    /// Takes a field if it is this word and the only field.
+    pub fn take_only(&mut self, name: &str, word: &str) -> bool {
+        let is_only = matches!(&self.rest[..], [(field, code)] if **field == *name.as_bytes()
+            && matches!(self.values.scalar(*code), Scalar::Text(text) if *text == *word.as_bytes()));
+        if is_only {
+            self.rest.clear();
+        }
+        is_only
+    }
+
     /// Takes a field, also if it is nil.
     pub fn nullable(&mut self, name: &str) -> Option<i64> {
         let at = self.rest.iter().position(|(field, _)| **field == *name.as_bytes())?;

@@ -25,6 +25,7 @@ from dscheck._compat import aliases
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.alternatives import apply_differences, with_doubts
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import count_groups
 from dscheck.histories.formats.columns.functions import returns_value
@@ -54,7 +55,7 @@ from dscheck.histories.formats.columns.rows.transactions import read_transaction
 from dscheck.histories.formats.columns.status.meanings import normalise_word
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import NOT_VERSIONED, History, OtherReadings, change_versioned
+from dscheck.histories.history import NOT_VERSIONED, History, change_versioned
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.simultaneous_calls import doubt_moved_instants
 from dscheck.histories.sources.column import Column
@@ -118,7 +119,7 @@ def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> His
     if deferred := schema.table.calls.deferred:
         history = replace(history, hints={**history.hints, "values_as_arguments": list(deferred)})
     history = _separate_overlaps(schema, history)
-    history = _with_other_readings(schema, cells, history, tuple(resolver.iter_omissions()))
+    history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
     history = allow_expiry(schema.table, history, rows, operations.owners)
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
@@ -183,28 +184,26 @@ def _separate_overlaps(schema: Schema, history: History) -> History:
     return history
 
 
-def _with_other_readings(
+def _with_ambiguous_outcomes(
     schema: Schema, cells: Cells, history: History, ambiguous: tuple[Omission, ...]
 ) -> History:
-    """Read the rows again with the ambiguous operations resolved, unless that gives an invalid history."""
+    """Add the readings in which the ambiguous operations are resolved."""
     if not ambiguous:
         return history
-    history = with_account(history, left_out=ambiguous)
     readings = [Reading.LITERAL]
     if any(evidence.suspected for evidence in cells.evidence.distinct):
         readings.append(Reading.UNRELATED)
-    others = []
-    for reading in readings:
-        try:
-            operations = _ROW_READERS[schema.kind](schema, cells, OutcomeResolver(reading))
-            other, _ = build_history(schema, cells, operations)
-            if not np.array_equal(other.line, history.line):
-                return history  # the readings of a history share its rows
-            others.append(split_processes(other) if schema.may_overlap else other)
-            validate(others[-1])
-        except HistoryError:
-            return history
-    return replace(history, other_readings=OtherReadings(ambiguous, tuple(others)))
+    readers = (partial(_read_again, schema, cells, reading) for reading in readings)
+    return with_doubts(history, ambiguous, *(partial(apply_differences, history, read) for read in readers))
+
+
+def _read_again(schema: Schema, cells: Cells, reading: Reading) -> History:
+    history, _ = build_history(
+        schema, cells, _ROW_READERS[schema.kind](schema, cells, OutcomeResolver(reading))
+    )
+    history = split_processes(history) if schema.may_overlap else history
+    validate(history)
+    return history
 
 
 def _collect_unused(schema: Schema) -> dict[str, Column]:

@@ -8,16 +8,16 @@ from pathlib import Path
 from typing import Final
 
 from dscheck.histories.formats.etcd.calls import Call
-from dscheck.histories.history import Suspect
+from dscheck.histories.history import Alternative
 
 _WRITES: Final = ("put", "delete", "revoke")
 
 
-def suspect_missing_clients(paths: Sequence[Path], calls: Sequence[Call]) -> tuple[Suspect, ...]:
-    """Return a suspect if there is a sign of clients whose files were not given."""
+def list_missing_clients(paths: Sequence[Path], calls: Sequence[Call]) -> tuple[Alternative, ...]:
+    """Return an alternative if there is a sign of clients whose files were not given."""
     sign = _find_unread_client(paths) or _find_foreign_write(calls) or _find_lone_client(calls)
     remedy = "give the report's folder, with the files of all clients"
-    return (Suspect(f"writes that are missing: {sign}", remedy),) if sign else ()
+    return (Alternative(f"writes that are missing: {sign}", remedy),) if sign else ()
 
 
 def _find_unread_client(paths: Sequence[Path]) -> str | None:

@@ -20,9 +20,9 @@ from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.etcd.calls import Call, parse_operation, parse_watch
-from dscheck.histories.formats.etcd.missing_clients import suspect_missing_clients
+from dscheck.histories.formats.etcd.missing_clients import list_missing_clients
 from dscheck.histories.formats.etcd.values_only import build_values_only
-from dscheck.histories.history import INFO, OK, History, Suspect
+from dscheck.histories.history import INFO, OK, Alternative, History
 from dscheck.histories.sources.files import read_head, read_text
 from dscheck.histories.sources.json_objects import Objects, parse_first_objects, read_objects
 from dscheck.histories.sources.locations import (
@@ -84,14 +84,14 @@ def read_many(paths: Sequence[Path]) -> History:
     calls = [call for call in records if call is not None]
     if all(call.request.function == "watch" for call in calls):
         raise HistoryError("no operation accesses a key", fix="give the folder of the whole report")
-    suspects = suspect_missing_clients(paths, calls)
+    alternatives = list_missing_clients(paths, calls)
     skipped = count_omission(len(records) - len(calls), "request", "with no effect on keys", ignored=True)
     files = [path.absolute() for path in paths]
-    versioned = partial(_build_versioned, name, calls, files, suspects)
+    versioned = partial(_build_versioned, name, calls, files, alternatives)
     if (plain := build_values_only(Builder(name, NAME), calls)) is None:
         history = versioned()
     else:
-        history = replace(_locate(plain, files), suspects=suspects, versioned=versioned)
+        history = replace(_locate(plain, files), alternatives=alternatives, versioned=versioned)
     return with_account(history, left_out=[skipped], warn=False)
 
 
@@ -130,7 +130,7 @@ def _iter_response_lines(path: Path, records: Objects) -> Iterator[int]:
 
 
 def _build_versioned(
-    name: str, calls: Sequence[Call], files: Sequence[Path], suspects: tuple[Suspect, ...]
+    name: str, calls: Sequence[Call], files: Sequence[Path], alternatives: tuple[Alternative, ...]
 ) -> History:
     builder = Builder(name, NAME, {"datatype": "versioned-kv", "versions": "consecutive"})
     for process, (function, argument, result), start, end, line in calls:
@@ -138,7 +138,7 @@ def _build_versioned(
         handle = builder.invoke(process, function, rest or None, key=argument.get("key"), at=start, line=line)
         builder.respond(handle, result, outcome=INFO if result is None else OK, at=end)
     history = with_account(builder.build(), left_out=_find_unsorted_ranges(calls))
-    history = replace(_locate(history, files), suspects=suspects)
+    history = replace(_locate(history, files), alternatives=alternatives)
     validate(history)
     return history
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.histories.history import NEVER, OK, Event, History, list_columns, select_rows
-from dscheck.histories.not_found import combine_with_readings
+from dscheck.histories.not_found import mark_not_found, move_not_found
 from dscheck.histories.values import ATOM, NIL
 
 DRAIN: Final = "drain"
@@ -25,10 +25,6 @@ def expand_drains(history: History) -> History:
     """
     if DRAIN not in history.functions or history.micro is not None:
         return history
-    return combine_with_readings(lambda parts: _with_dequeues(parts[0]), [history])
-
-
-def _with_dequeues(history: History) -> History:
     is_drain = (history.function == history.functions.index(DRAIN)) & (history.outcome == OK)
     values = history.values
     results = {int(code): values.value(int(code)) for code in np.unique(history.result[is_drain])}
@@ -51,7 +47,8 @@ def _with_dequeues(history: History) -> History:
     for row in dequeue_rows:
         process = values.value(int(expanded["process"][row]))
         expanded["process"][row] = values.code(f"{process} drains {row}")
-    return _renumber_positions(history, rows, expanded, tuple(names))
+    drained_history = _renumber_positions(history, rows, expanded, tuple(names))
+    return move_not_found([history], drained_history, mark_not_found(history)[rows])
 
 
 def _renumber_positions(

@@ -12,7 +12,7 @@ from dscheck.histories.faults import get_stop_action
 from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
-from dscheck.histories.not_found import ERROR, find_not_found_rows
+from dscheck.histories.not_found import ERROR, mark_not_found
 from dscheck.histories.values import NIL
 
 Fields = dict[str, str]
@@ -26,13 +26,13 @@ def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) ->
     represented.
     """
     _check_representable(history)
-    index, not_found = 0, find_not_found_rows(history)
+    index, not_found = 0, mark_not_found(history)
     for phase, row, time in iter_log_entries(history):
         if phase in (BEGIN, END):
             entries = _encode_fault(history.events[row], phase, encode, keyword)
         else:
             entries = [_encode_operation(history, row, phase, encode, keyword)]
-            if phase != INVOKE and row in not_found:
+            if phase != INVOKE and not_found[row]:
                 entries[0]["error"] = keyword(ERROR)
         for fields in entries:
             if time is not None:

@@ -13,6 +13,7 @@ import numpy as np
 
 from dscheck.common.account import Guess
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.alternatives import with_alternatives
 from dscheck.histories.capture.watched_calls import FIELD, CallScanner, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import pair_marked_faults
@@ -29,15 +30,14 @@ from dscheck.histories.formats.json_names import NATIVE_FIELDS, scan_fields
 from dscheck.histories.formats.native.header import (
     list_header_warnings,
     parse_stored_account,
-    parse_stored_readings,
-    parse_stored_suspects,
+    parse_stored_alternatives,
+    parse_stored_doubts,
     read_header,
 )
 from dscheck.histories.formats.native.merging import merge_histories
 from dscheck.histories.formats.native.writing import HINTS, write
 from dscheck.histories.history import History
-from dscheck.histories.not_found import combine_with_readings
-from dscheck.histories.stored_readings import restore_suspects, with_stored_readings
+from dscheck.histories.stored_readings import restore_alternatives, restore_doubts
 from dscheck.histories.values import ATOM, BOOL, BYTES, COMPOUND, NIL
 
 NAME: Final = "jsonl"
@@ -107,8 +107,8 @@ def read(
     hints: dict[str, Any] = {name: from_json(fields[name]) for name in HINTS if name in fields}
     hints |= from_json(fields.get("hints", {}))
     hints.pop("account", None)
-    suspects = parse_stored_suspects(hints.pop("suspects", ()), path)
-    readings = parse_stored_readings(hints.pop("readings", None), path)
+    alternatives = parse_stored_alternatives(hints.pop("suspects", ()), path)
+    doubts = parse_stored_doubts(hints.pop("readings", None), path)
     if columns["is_set"]:
         hints.setdefault("datatype", "set")
     warnings = list_header_warnings(fields)
@@ -124,7 +124,9 @@ def read(
         ordered_in_time=fields.get("ordered_in_time", True),
     )
     history = replace(history, account=parse_stored_account(fields, path) + history.account)
-    history = replace(with_stored_readings(history, readings), suspects=restore_suspects(suspects, history))
+    history = with_alternatives(
+        history, *restore_alternatives(alternatives, history), *restore_doubts(doubts, history)
+    )
     history = with_watched(history, scanner.select(history.line) if scanner else {})
     is_cut = truncated and not ends_early and columns["ends_in_line"]
     cut = count_omission(int(is_cut), "line", "the last one is incomplete: the recorder was killed")
@@ -148,7 +150,7 @@ def read_many(paths: Sequence[Path], *, order: str | None = None, truncated: boo
     is_assumed = order is None and not any(headers)
     one_clock = order == "time" or is_assumed or (len(clocks) == 1 and None not in clocks)
     parts = [read(path, order=order, truncated=truncated) for path in paths]
-    history = combine_with_readings(partial(merge_histories, one_clock=one_clock, paths=paths), parts)
+    history = merge_histories(parts, one_clock=one_clock, paths=paths)
     if is_assumed:
         history = with_account(history, guesses=[Guess("clock", "the same in all files", "--order")])
     if any(fields.get("truncated") or fields.get("incomplete") for fields in headers):

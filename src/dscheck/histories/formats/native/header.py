@@ -16,7 +16,7 @@ from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.writing import VERSION
 from dscheck.histories.history import NODE_FAILURES
 from dscheck.histories.sources.files import read_chunks
-from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredReadings, StoredSuspect
+from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 
 DATATYPES: Final = (
     "register", "cas-register", "multi-register", "rw-register", "kv", "key-value", "counter", "bank",
@@ -101,9 +101,9 @@ def parse_stored_account(fields: dict[str, Any], path: Path) -> Account:
         raise HistoryError(str(error), file=path, line=1, fix="remove it from the hints") from error
 
 
-def parse_stored_suspects(stored: Any, path: Path) -> list[StoredSuspect]:
-    """Return the suspects in this decoded hint. Raises HistoryError if it is malformed."""
-    suspects = []
+def parse_stored_alternatives(stored: Any, path: Path) -> list[StoredAlternative]:
+    """Return the alternatives in this decoded hint. Raises HistoryError if it is malformed."""
+    alternatives = []
     for entry in stored if isinstance(stored, tuple) else [stored]:
         match entry:
             case (str(cause), str(remedy), tuple() | None as keys) | (
@@ -112,18 +112,18 @@ def parse_stored_suspects(stored: Any, path: Path) -> list[StoredSuspect]:
                 tuple() | None as keys,
                 None,
             ):
-                suspects.append(StoredSuspect(cause, remedy, keys))
+                alternatives.append(StoredAlternative(cause, remedy, keys))
             case (str(cause), str(remedy), tuple() | None as keys, tuple(changes)) if all(
                 map(_is_change, changes)
             ):
-                suspects.append(StoredSuspect(cause, remedy, keys, tuple(map(Change._make, changes))))
+                alternatives.append(StoredAlternative(cause, remedy, keys, tuple(map(Change._make, changes))))
             case _:
                 problem = "the hint suspects must be a list of [cause, remedy, keys, changes]"
                 raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
-    return suspects
+    return alternatives
 
 
-def parse_stored_readings(stored: Any, path: Path) -> StoredReadings | None:
+def parse_stored_doubts(stored: Any, path: Path) -> StoredDoubts | None:
     """Return the readings in this decoded hint. Raises HistoryError if it is malformed."""
     match stored:
         case None:
@@ -131,7 +131,7 @@ def parse_stored_readings(stored: Any, path: Path) -> StoredReadings | None:
         case (tuple(doubts), tuple(lists)) if all(
             isinstance(changes, tuple) and all(map(_is_change, changes)) for changes in lists
         ):
-            return StoredReadings(doubts, tuple(tuple(map(Change._make, changes)) for changes in lists))
+            return StoredDoubts(doubts, tuple(tuple(map(Change._make, changes)) for changes in lists))
     problem = "the hint readings must be [doubts, lists of changes]"
     raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
 

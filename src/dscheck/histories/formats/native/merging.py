@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,15 +12,19 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account
+from dscheck.histories.alternatives import Change, with_alternatives
 from dscheck.histories.building import Builder
 from dscheck.histories.capture.watched_calls import iter_watched, with_watched
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.engine_columns import mark_lines
-from dscheck.histories.history import INFO, NEVER, OUTCOMES, Event, History
+from dscheck.histories.history import INFO, NEVER, OUTCOMES, Alternative, Event, History
+from dscheck.histories.not_found import mark_not_found, move_not_found
 from dscheck.histories.sources.locations import get_line_offset, unpack_lines
 from dscheck.histories.stored_readings import (
-    export_suspects,
-    restore_suspects,
+    export_alternatives,
+    export_doubts,
+    restore_alternatives,
+    restore_doubts,
 )
 
 _SEPARATE_CLOCKS_WARNING: Final = (
@@ -64,12 +69,31 @@ def merge_histories(histories: Sequence[History], *, one_clock: bool, paths: Seq
     account = sum((history.account for history in histories), Account())
     ordered = tuple(sorted(events, key=lambda event: event.begin))
     merged = replace(merged, events=ordered, hints=hints, account=account)
-    suspects = (
-        suspect
-        for number, history in enumerate(histories)
-        for suspect in export_suspects(history, get_line_offset(number) + history.line.astype(np.int64))
-    )
-    return unpack_lines(replace(merged, suspects=restore_suspects(suspects, merged)), paths)
+    return unpack_lines(_copy_alternatives(merged, histories), paths)
+
+
+def _copy_alternatives(merged: History, histories: Sequence[History]) -> History:
+    """Give the merged operations, whose lines are packed, the alternative readings of their files."""
+    stored, not_found = [], []
+    for number, history in enumerate(histories):
+        lines = get_line_offset(number) + history.line.astype(np.int64)
+        stored += export_alternatives(history, lines)
+        merged = with_alternatives(merged, *restore_doubts(export_doubts(history, lines), history))
+        not_found += lines[mark_not_found(history)].tolist()
+    merged = with_alternatives(merged, *restore_alternatives(stored, merged))
+    # the changes refer to packed lines
+    merged = replace(merged, alternatives=tuple(map(partial(_bind_lines, merged.line), merged.alternatives)))
+    return move_not_found(histories, merged, np.isin(merged.line, not_found))
+
+
+def _bind_lines(lines: npt.NDArray[np.int64], alternative: Alternative) -> Alternative:
+    if alternative.change is None:
+        return alternative
+    return replace(alternative, change=partial(_change_with_lines, lines, alternative.change))
+
+
+def _change_with_lines(lines: npt.NDArray[np.int64], change: Change, history: History) -> History:
+    return replace(change(replace(history, line=lines)), line=history.line)
 
 
 def _copy_watched(merged: History, histories: Sequence[History]) -> History:

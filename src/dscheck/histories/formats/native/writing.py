@@ -15,8 +15,8 @@ from dscheck.histories.capture.watched_calls import FIELD
 from dscheck.histories.formats.encoding import format_json, to_json
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
-from dscheck.histories.not_found import ERROR, RAISED, find_not_found_rows, without_not_found
-from dscheck.histories.stored_readings import Lines, export_readings, export_suspects
+from dscheck.histories.not_found import ERROR, RAISED, mark_not_found, without_not_found
+from dscheck.histories.stored_readings import Lines, export_alternatives, export_doubts
 from dscheck.histories.values import NIL
 
 VERSION: Final = HISTORY.version
@@ -41,13 +41,13 @@ def _build_header(history: History) -> dict[str, Any]:
         header["ordered_in_time"] = False
     header |= {name: history.hints[name] for name in HINTS if name in history.hints}
     others = {name: value for name, value in history.hints.items() if name not in (*HINTS, _TRANSIENT_HINT)}
-    account = without_not_found(history.account)  # those reads keep their error instead
-    if account.doubts or account.allow_vacuous:  # a conversion must not change the verdict
-        others["account"] = replace(account, guesses=()).to_json()
-    if history.suspects:
-        others["suspects"] = export_suspects(history, _number_lines(history))
-    if "account" in others and (readings := export_readings(history, _number_lines(history))):
-        others["readings"] = readings
+    history = without_not_found(history)  # those reads keep their error instead
+    if history.account.doubts or history.account.allow_vacuous:  # a conversion must not change the verdict
+        others["account"] = replace(history.account, guesses=()).to_json()
+    if history.alternatives:
+        lines = _number_lines(history)
+        stored = {"suspects": export_alternatives(history, lines), "readings": export_doubts(history, lines)}
+        others |= {name: hint for name, hint in stored.items() if hint}
     if others:
         header["hints"] = others
     if history.watched is not None:
@@ -79,7 +79,7 @@ def _is_ordered_by_times(history: History) -> bool:
 def _iter_operation_lines(history: History) -> Iterable[dict[str, Any]]:
     assert history.invoke_time is not None
     assert history.return_time is not None
-    encode, not_found = _make_encoder(history), find_not_found_rows(history)
+    encode, not_found = _make_encoder(history), mark_not_found(history)
     for row in range(len(history)):
         line = {"process": encode(history.process[row]), "f": history.functions[history.function[row]]}
         line |= _encode_invocation(history, row, encode)
@@ -90,13 +90,13 @@ def _iter_operation_lines(history: History) -> Iterable[dict[str, Any]]:
             line["return"] = int(history.return_time[row])
         if history.outcome[row] not in (OK, INFO):
             line["type"] = OUTCOMES[history.outcome[row]]
-        if row in not_found:
+        if not_found[row]:
             line["error"] = ERROR
         yield line | _encode_stamps(history, row) | _encode_raised(history, row)
 
 
 def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
-    encode, not_found = _make_encoder(history), find_not_found_rows(history)
+    encode, not_found = _make_encoder(history), mark_not_found(history)
     for phase, row, time in iter_log_entries(history):
         if phase in (BEGIN, END):
             yield _encode_fault(phase, history.events[row])
@@ -109,7 +109,7 @@ def _iter_event_lines(history: History) -> Iterable[dict[str, Any]]:
             line["txn"] = _encode_micro(history, row, encode)
         elif history.result[row] != NIL:
             line["result"] = encode(history.result[row])
-        elif row in not_found:
+        elif not_found[row]:
             line["error"] = ERROR
         if phase != INVOKE:
             line |= _encode_raised(history, row)

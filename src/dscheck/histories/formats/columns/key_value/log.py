@@ -125,7 +125,7 @@ class Log:
             if not codes:
                 self.guesses.append(Guess("an error that names the condition", meaning))
 
-    def suspect(self, name: str, rows: Mask, cause: str, remedy: str) -> None:
+    def mark_uncertain(self, name: str, rows: Mask, cause: str, remedy: str) -> None:
         """Note that a field of these operations is uncertain."""
         if rows.any():
             self.details.uncertainties.append(Uncertainty(name, rows, cause, remedy))

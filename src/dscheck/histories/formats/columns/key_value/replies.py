@@ -77,7 +77,7 @@ def read_refusals(log: Log) -> None:
     if (by_status & ~is_conditional).any():
         is_silent &= is_conditional
     cause = "calls that may have been refused, since the log shows no refusal"
-    log.suspect("succeeded", is_silent, cause, "record true or false as the result of each")
+    log.mark_uncertain("succeeded", is_silent, cause, "record true or false as the result of each")
 
 
 def _read_refusing_statuses(log: Log) -> Mask:
@@ -92,8 +92,8 @@ def _read_refusing_statuses(log: Log) -> Mask:
     is_likely &= is_conditional & (log.history.outcome == FAIL) & ~log.mark_statuses(r"\b409\b")
     log.answer(is_likely, "the condition was probably false")
     remedy = f"if not, write precondition_failed; if so, use {format_option('outcomes', 'STATUS=fail')}"
-    log.suspect(
-        "succeeded", is_likely, "writes that may have failed although their condition was true", remedy
+    log.mark_uncertain(
+        "outcome", is_likely, "writes that may have failed although their condition was true", remedy
     )
     return is_certain | is_missing | is_likely | _read_nil_statuses(log)
 
@@ -140,7 +140,9 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
         log.use(column, "succeeded")
         if not (log.table.headers("outcome", "error") or log.is_named("succeeded")):
             remedy = f"if it is a refusal, use {format_option('columns', f'succeeded={column.header}')}"
-            log.suspect("succeeded", is_false, f"false in {column.header}, which may be a timeout", remedy)
+            log.mark_uncertain(
+                "outcome", is_false, f"false in {column.header}, which may be a timeout", remedy
+            )
     return yes | _mark_set_replies(log, "OK"), no
 
 
@@ -160,7 +162,7 @@ def read_existence(log: Log) -> None:
     log.answer(is_missing)
     remedy = f"if they did, use {format_option('outcomes', 'STATUS=absent')}"
     is_uncertain = is_missing & ~log.mark_meaning(Status.NOT_FOUND)
-    log.suspect("succeeded", is_uncertain, "unsuccessful reads that may have found nothing", remedy)
+    log.mark_uncertain("outcome", is_uncertain, "unsuccessful reads that may have found nothing", remedy)
     is_missing |= _mark_replies(log, (False, 0))
     is_found = _mark_replies(log, (True, 1)) | (log.mark_statuses(_HTTP_SUCCESS) & (_get_replies(log) == NIL))
     rows = log.mark_ok("head") & (log.details.results.get("exists", UNSET) == UNSET)
@@ -178,7 +180,9 @@ def read_count(log: Log, column: Field, role: str) -> None:
     may_be_flag = (counts[rows] == 1).all() and column.names == {"deleted"}
     if (may_be_flag or not counts[rows].any()) and not log.is_named(role):
         remedy = f"if it is a count, use {format_option('columns', f'count={column.header}')}"
-        log.suspect("count", rows, f"the column {column.header}, which is the same for all deletes", remedy)
+        log.mark_uncertain(
+            "count", rows, f"the column {column.header}, which is the same for all deletes", remedy
+        )
     log.use(column, role)
 
 
@@ -199,9 +203,11 @@ def read_delete_results(log: Log) -> None:
         log.guesses.append(Guess("results of delete", "the number of deleted keys"))
     remedy = "record the counts in a column deleted_count"
     if len(np.unique(counts[rows])) == 1:
-        log.suspect("count", rows, "the results of delete, which may only acknowledge the call", remedy)
+        log.mark_uncertain(
+            "count", rows, "the results of delete, which may only acknowledge the call", remedy
+        )
     elif _may_echo_values(log, rows & (counts != 0)):
-        log.suspect("count", rows, "the results of delete, which may be the removed values", remedy)
+        log.mark_uncertain("count", rows, "the results of delete, which may be the removed values", remedy)
 
 
 def _may_echo_values(log: Log, rows: Mask) -> bool:
@@ -223,11 +229,15 @@ def read_previous(log: Log, column: Field, role: str) -> None:
         remedy = (
             f"if the store returned each cell, use {format_option('columns', f'previous={column.header}')}"
         )
-        log.suspect(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)
+        log.mark_uncertain(role, rows & (codes == NIL), f"the empty cells of column {column.header}", remedy)
         if "old" in column.names:
-            log.suspect(role, rows, f"the column {column.header}, which may be from an earlier read", remedy)
+            log.mark_uncertain(
+                role, rows, f"the column {column.header}, which may be from an earlier read", remedy
+            )
         elif simplify(column.header) in ("prev", "previous"):
-            log.suspect(role, rows, f"the column {column.header}, which may refer to another row", remedy)
+            log.mark_uncertain(
+                role, rows, f"the column {column.header}, which may refer to another row", remedy
+            )
         rows &= (codes != NIL) | ~history.calls("watch")
     log.details.results.add(role, rows, Maps(value=codes).encode(rows, history.values))
     log.use(column, role)

@@ -9,9 +9,10 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from dscheck.histories.history import OK, History, Suspect, renumber_positions, select_rows
+from dscheck.histories.alternatives import Change, apply_differences, fail_operations, forget_outcomes
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.history import OK, Alternative, History, renumber_positions, select_rows
 from dscheck.histories.sources.column import Mask
-from dscheck.histories.unused_columns.ties import fail_operations, forget_outcomes
 from dscheck.histories.values import NIL, Codes, Values
 
 UNSET: Final = NIL + 1
@@ -65,22 +66,22 @@ class Details:
 
 
 def translate(plain: History, details: Details) -> History:
-    """Translate a history, with its other readings and those of its suspects."""
-    readings = plain.other_readings
-    if readings and not any(_breaks_ranges(plain, other) for other in readings.histories):
-        readings = replace(readings, histories=tuple(_translate(one, details) for one in readings.histories))
-    else:
-        readings = None
-    suspects = []
+    """Translate a history, with its alternative readings."""
+    history, alternatives = _translate(plain, details), []
+
+    def as_change(read: Callable[[], History]) -> Change:
+        return partial(apply_differences, history, read)
+
     if uncertain := details.uncertainties:
         cause = " or ".join(dict.fromkeys(one.cause for one in uncertain))
-        suspects.append(
-            Suspect(cause, uncertain[0].remedy, None, partial(_translate_certain, plain, details))
-        )
-    for suspect in plain.suspects:
-        reading = suspect.reading and partial(_translate_suspected, plain, suspect.reading, details)
-        suspects.append(replace(suspect, reading=reading))
-    return replace(_translate(plain, details), other_readings=readings, suspects=tuple(suspects))
+        change = as_change(partial(_translate_certain, plain, details))
+        alternatives.append(Alternative(cause, uncertain[0].remedy, change=change))
+    for one in plain.alternatives:
+        if one.change is not None:
+            translate_changed = _translate_stricter if one.doubts else _translate_weaker
+            one = replace(one, change=as_change(partial(translate_changed, plain, one.change, details)))
+        alternatives.append(one)
+    return replace(history, alternatives=tuple(alternatives))
 
 
 def _breaks_ranges(plain: History, other: History) -> bool:
@@ -88,9 +89,14 @@ def _breaks_ranges(plain: History, other: History) -> bool:
     return bool(plain.calls(*_OF_SEVERAL_KEYS).any()) and not np.array_equal(plain.key, other.key)
 
 
-def _translate_suspected(plain: History, read: Callable[[], History], details: Details) -> History:
-    other = read()
-    if _breaks_ranges(plain, other):
+def _translate_stricter(plain: History, change: Change, details: Details) -> History:
+    if _breaks_ranges(plain, other := change(plain)):
+        raise HistoryError("under another reading, the keys do not match the prefixes")
+    return _translate(other, details)
+
+
+def _translate_weaker(plain: History, change: Change, details: Details) -> History:
+    if _breaks_ranges(plain, other := change(plain)):
         functions = plain.functions if "delete_prefix" in plain.functions else _OF_SEVERAL_KEYS
         other = fail_operations(plain.calls(*functions), other)
     return _translate_certain(other, details)
@@ -99,10 +105,15 @@ def _translate_suspected(plain: History, read: Callable[[], History], details: D
 def _translate_certain(plain: History, details: Details) -> History:
     arguments, results = Maps(details.arguments), Maps(details.results)
     for uncertain in details.uncertainties:
-        if uncertain.name in ("succeeded", "if_absent", "if_version"):
+        if uncertain.name in ("outcome", "if_absent", "if_version"):
             plain = forget_outcomes(uncertain.rows, plain)
         arguments.add(uncertain.name, uncertain.rows, UNSET)
         results.add(uncertain.name, uncertain.rows, UNSET)
+    for uncertain in details.uncertainties:
+        if uncertain.name == "succeeded":  # the call ran, and either succeeded or was refused
+            for name in results:
+                results.add(name, uncertain.rows, UNSET)
+            results.add("succeeded", uncertain.rows, plain.values.code("unknown"))
     return _translate(plain, replace(details, arguments=arguments, results=results))
 
 
@@ -124,8 +135,7 @@ def _translate(plain: History, details: Details) -> History:
         argument=details.arguments.encode(np.ones(len(plain), np.bool_), values),
         result=np.where(plain.calls("delete") & is_negative & (result == NIL), false, result),
         hints={**plain.hints, "datatype": "versioned-kv", **details.options},
-        other_readings=None,
-        suspects=(),
+        alternatives=(),
     )
     if not details.dropped:
         return history

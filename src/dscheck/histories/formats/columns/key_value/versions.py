@@ -67,7 +67,9 @@ def _suspect_encodings(log: Log, column: Field, name: str, tags: Codes) -> None:
     texts = np.unique(tags[tags >= COMPOUND]).tolist()
     rows = np.isin(tags, [tag for tag in texts if str(value(tag)).endswith(_ENCODINGS)])
     remedy = f"remove them; if they are a part of the version, use {format_option('columns', 'version=...')}"
-    log.suspect(name, rows, f"the suffixes in column {column.header}, which may name a compression", remedy)
+    log.mark_uncertain(
+        name, rows, f"the suffixes in column {column.header}, which may name a compression", remedy
+    )
 
 
 def resolve_version_zero(log: Log) -> None:
@@ -83,7 +85,9 @@ def resolve_version_zero(log: Log) -> None:
         column = log.candidates["if_match"][0]
         if not log.is_named("if_match") and not column.names & {"revision", "generation"}:
             remedy = f"if it does, use {format_option('columns', f'if_match={column.header}')}"
-            log.suspect("if_absent", is_zero, f"0 in {column.header}, which may not mean absent", remedy)
+            log.mark_uncertain(
+                "if_absent", is_zero, f"0 in {column.header}, which may not mean absent", remedy
+            )
 
 
 def read_version(log: Log, column: Field, role: str) -> None:
@@ -220,7 +224,7 @@ def _fits_entries(log: Log, codes: Codes, *, is_evident: bool) -> bool:
     if is_evident:
         if expected is None and len(written) > 1 and len(np.unique(codes[is_given])) == 1:
             remedy = f"if the store returned it, use {format_option('columns', 'version=...')}"
-            log.suspect("version", is_given, "a constant version, which may be a placeholder", remedy)
+            log.mark_uncertain("version", is_given, "a constant version, which may be a placeholder", remedy)
         return 2 * sum(repeats) >= len(repeats)
     repeats += [True] * int(np.isin(codes[log.mark_ok("watch")], codes[writes]).sum())
     if not repeats or sum(repeats) < _MOST * len(repeats) or _has_unwritten_versions(log, codes):

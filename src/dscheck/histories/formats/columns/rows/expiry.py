@@ -1,14 +1,13 @@
 """Time-to-live columns: a key that has expired is not a lost write.
 
 Only `versioned-kv` has expiry. For other data types, the operations that may have seen it count as unknown,
-and the history holds only if it also holds without any expiry (see `History.other_readings`). A value that is
+and the history holds only if it also holds without any expiry (see `History.alternatives`). A value that is
 read after its time to live is a doubt.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -18,11 +17,12 @@ import numpy.typing as npt
 from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
+from dscheck.histories.alternatives import with_unknown_outcomes
 from dscheck.histories.formats.columns.cells import UNITS, is_error, parse_time
 from dscheck.histories.formats.columns.fields import Rows, group_rows
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, History, OtherReadings
+from dscheck.histories.history import FAIL, NEVER, OK, READ, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import ArgumentKind
 from dscheck.specifications.meanings import meanings
@@ -54,19 +54,11 @@ def allow_expiry(table: Table, history: History, rows: Rows, owners: Rows) -> Hi
     history = with_account(
         history, left_out=[Omission("expiry", late, reason, unit + remedy, may_hide_violation=True)]
     )
-    if not (suspect := _mark_suspects(history, lifetimes[rows])).any():
+    if not (affected := _mark_affected(history, lifetimes[rows])).any():
         return history
     reason = f"the key may have expired, by column {header}: counted as unknown"
-    omission = count_omission(int(suspect.sum()), "result", reason, remedy=remedy, may_hide=True)
-    readings = history.other_readings or OtherReadings((), (history,))
-    cautious = replace(
-        history,
-        outcome=np.where(suspect, INFO, history.outcome).astype(np.uint8),
-        returned=np.where(suspect, NEVER, history.returned),
-        result=np.where(suspect, NIL, history.result),
-        other_readings=replace(readings, omissions=(*readings.omissions, omission)),
-    )
-    return with_account(cautious, left_out=[omission])
+    omission = count_omission(int(affected.sum()), "result", reason, remedy=remedy, may_hide=True)
+    return with_unknown_outcomes(history, affected, omission)
 
 
 def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int:
@@ -86,7 +78,7 @@ def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int
     return int((is_read & (history.outcome == OK) & (latest != -NEVER) & (starts > latest)).sum())
 
 
-def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+def _mark_affected(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     """Mark the successful operations whose key may have expired before they ended, changing their result."""
     if history.micro is not None:
         return _mark_transactions(history) & bool((lifetimes != NEVER).any())
@@ -107,9 +99,9 @@ def _mark_suspects(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.ND
     # after an append or an increment, even a read that finds something may show that the key was reset
     depends_on_state = ~(is_read | overwrites | deletes | is_cas)
     found_something = is_read & (history.result != NIL) & ~np.isin(keys, keys[depends_on_state])
-    suspect: npt.NDArray[np.bool_] = is_late & (history.outcome == OK) & ~found_something
-    suspect &= ~overwrites
-    return suspect
+    affected: npt.NDArray[np.bool_] = is_late & (history.outcome == OK) & ~found_something
+    affected &= ~overwrites
+    return affected
 
 
 def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:

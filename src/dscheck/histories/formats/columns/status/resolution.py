@@ -1,7 +1,7 @@
 """Resolve the status of each row into an outcome, under one of several readings of ambiguous statuses.
 
 The cautious reading makes every ambiguous operation indeterminate, so a violation under it is a violation
-under all readings. The verdict "holds" requires the other readings to pass too: see `History.other_readings`.
+under all readings. The verdict "holds" requires the other readings to pass too: see `History.alternatives`.
 """
 
 from __future__ import annotations

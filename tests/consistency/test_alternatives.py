@@ -9,7 +9,7 @@ import pytest
 from dscheck import Verdict, verify
 from dscheck.histories.building import Builder
 from dscheck.histories.formats.native.merging import merge_histories
-from dscheck.histories.history import FAIL, History, Suspect, select_rows
+from dscheck.histories.history import FAIL, Alternative, History, select_rows
 from dscheck.histories.writing import write
 
 
@@ -27,17 +27,17 @@ def stale_reads(*keys: str, transactions: bool = False) -> History:
     return builder.build()
 
 
-def suspecting(history: History, *keys: str) -> History:
+def with_unused_column(history: History, *keys: str) -> History:
     codes = frozenset(map(history.values.code, keys)) if keys else None
-    return replace(history, suspects=(Suspect("the unused column nx", "use a mapping", codes),))
+    return replace(history, alternatives=(Alternative("the unused column nx", "use a mapping", codes),))
 
 
 @pytest.mark.parametrize("transactions", [False, True])
-def test_a_violation_on_a_suspected_key_is_undecided(transactions: bool) -> None:
+def test_a_violation_on_an_affected_key_is_undecided(transactions: bool) -> None:
     history = stale_reads("x", transactions=transactions)
     assert verify(history).verdict is Verdict.VIOLATED
     for keys in (["x"], []):
-        result = verify(suspecting(history, *keys))
+        result = verify(with_unused_column(history, *keys))
         assert result.verdict is Verdict.UNDECIDED
         assert result.sentence().endswith("may be due to the unused column nx")
         assert "may be due to the unused column nx; use a mapping" in str(result)
@@ -45,23 +45,23 @@ def test_a_violation_on_a_suspected_key_is_undecided(transactions: bool) -> None
 
 @pytest.mark.parametrize("transactions", [False, True])
 def test_a_violation_on_another_key_stands(transactions: bool) -> None:
-    result = verify(suspecting(stale_reads("x", "y", transactions=transactions), "x"))
+    result = verify(with_unused_column(stale_reads("x", "y", transactions=transactions), "x"))
     assert result.verdict is Verdict.VIOLATED
     [anomaly, *_] = result.level_result(result.requested_levels[0]).anomalies
     assert set(anomaly.witness.operations) <= {3, 4, 5}
 
 
-def test_allow_vacuous_reports_the_violation_and_names_the_suspect() -> None:
-    result = verify(suspecting(stale_reads("x"), "x"), allow_vacuous=True)
+def test_allow_vacuous_reports_the_violation_and_names_the_column() -> None:
+    result = verify(with_unused_column(stale_reads("x"), "x"), allow_vacuous=True)
     assert result.verdict is Verdict.VIOLATED
     assert any("the unused column nx" in warning for warning in result.warnings)
 
 
-def test_suspects_and_final_reads_survive_merging() -> None:
-    second = suspecting(stale_reads("y"), "y")
+def test_alternatives_and_final_reads_survive_merging() -> None:
+    second = with_unused_column(stale_reads("y"), "y")
     second = replace(second, final=np.arange(len(second)) == 2)
     merged = merge_histories([stale_reads("x"), second], one_clock=True, paths=[Path("a"), Path("b")])
-    assert merged.suspects[0].keys == {merged.values.code("y")}
+    assert merged.alternatives[0].keys == {merged.values.code("y")}
     assert merged.final is not None
     [row] = np.flatnonzero(merged.final)
     assert (merged.operation(row).function, merged.operation(row).key) == ("read", "y")
@@ -74,19 +74,19 @@ def test_selected_rows_keep_their_steps_and_marks() -> None:
     assert np.array_equal(selected.final, [False, True])
 
 
-def test_a_violation_stands_only_if_the_suspected_reading_has_one_too() -> None:
+def test_a_violation_stands_only_if_the_other_reading_has_one_too() -> None:
     history = stale_reads("x")
 
     def check(failed_row: int) -> Verdict:
         outcome = np.where(np.arange(len(history)) == failed_row, np.uint8(FAIL), history.outcome)
-        suspect = Suspect("the column flag", "", frozenset(), lambda: replace(history, outcome=outcome))
-        return verify(replace(history, suspects=(suspect,))).verdict
+        other = Alternative("the column flag", change=lambda one: replace(one, outcome=outcome))
+        return verify(replace(history, alternatives=(other,))).verdict
 
     assert (check(1), check(3)) == (Verdict.UNDECIDED, Verdict.VIOLATED)
 
 
 @pytest.mark.parametrize("disk", [None, "partitions"])
 @pytest.mark.parametrize(("key", "verdict"), [("x", Verdict.UNDECIDED), ("z", Verdict.VIOLATED)])
-def test_suspects_survive_saving(key: str, verdict: Verdict, disk: str | None, tmp_path: Path) -> None:
-    write(suspecting(stale_reads("x"), key), tmp_path / "run.jsonl")
+def test_alternatives_survive_saving(key: str, verdict: Verdict, disk: str | None, tmp_path: Path) -> None:
+    write(with_unused_column(stale_reads("x"), key), tmp_path / "run.jsonl")
     assert verify(tmp_path / "run.jsonl", disk=disk and tmp_path / disk).verdict is verdict

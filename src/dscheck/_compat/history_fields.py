@@ -1,0 +1,92 @@
+"""`History.other_readings` and `History.suspects`, released fields that are now views of `alternatives`."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial, wraps
+from typing import Any, Final, TypeVar
+
+_Class = TypeVar("_Class", bound=type)
+_PRECEDING: Final = {"other_readings": "account", "suspects": "final"}
+"""The constructor's parameter before each former field."""
+
+
+@dataclass(frozen=True, slots=True)
+class OtherReadings:
+    """The alternatives that have doubts."""
+
+    omissions: tuple[Any, ...]
+    histories: tuple[Any, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """An alternative without doubts."""
+
+    cause: str
+    remedy: str
+    keys: frozenset[int] | None = None
+    reading: Callable[[], Any] | None = None
+
+
+def keep_former_fields(make_alternative: Callable[..., Any]) -> Callable[[_Class], _Class]:
+    """Return a class decorator that keeps both fields as attributes, and as arguments of the constructor."""
+
+    def decorate(cls: _Class) -> _Class:
+        initialize = vars(cls)["__init__"]
+        parameters = list(inspect.signature(initialize).parameters.values())
+        for name, preceding in _PRECEDING.items():
+            index = [one.name for one in parameters].index(preceding) + 1
+            default = () if name == "suspects" else None
+            parameters.insert(index, parameters[index].replace(name=name, default=default))
+        names = [one.name for one in parameters]
+        unmoved = names.index("other_readings")
+
+        @wraps(initialize)
+        def with_former_fields(*args: Any, **named: Any) -> None:
+            if len(args) > unmoved:
+                named |= dict(zip(names[unmoved : len(args)], args[unmoved:], strict=True))
+            if "other_readings" in named or "suspects" in named:
+                named["alternatives"] = _convert(named, make_alternative)
+            initialize(*args[:unmoved], **named)
+
+        vars(with_former_fields)["__signature__"] = inspect.Signature(parameters)
+        cls.__init__ = with_former_fields  # type: ignore[misc]
+        cls.other_readings = property(_get_other_readings)  # type: ignore[attr-defined]
+        cls.suspects = property(_get_suspects)  # type: ignore[attr-defined]
+        return cls
+
+    return decorate
+
+
+def _convert(named: dict[str, Any], make: Callable[..., Any]) -> tuple[Any, ...]:
+    """Remove the former fields from the arguments. Each replaces its part of the alternatives."""
+    alternatives = list(named.get("alternatives", ()))
+    if "other_readings" in named:
+        readings = named.pop("other_readings") or OtherReadings((), ())
+        alternatives = [one for one in alternatives if not one.doubts]
+        for other in readings.histories if readings.omissions else ():
+            alternatives.append(make("", change=lambda _, other=other: other, doubts=readings.omissions))
+    if "suspects" in named:
+        alternatives = [one for one in alternatives if one.doubts]
+        for one in named.pop("suspects"):
+            change = one.reading and (lambda _, read=one.reading: read())
+            alternatives.append(make(one.cause, one.remedy, one.keys, change))
+    return tuple(alternatives)
+
+
+def _get_other_readings(history: Any) -> OtherReadings | None:
+    alternatives = [one for one in history.alternatives if one.doubts]
+    omissions = tuple(dict.fromkeys(doubt for one in alternatives for doubt in one.doubts))
+    histories = tuple(one.change(history) for one in alternatives)
+    return OtherReadings(omissions, histories) if alternatives else None
+
+
+def _get_suspects(history: Any) -> tuple[Suspect, ...]:
+    return tuple(
+        Suspect(one.cause, one.remedy, one.keys, one.change and partial(one.change, history))
+        for one in history.alternatives
+        if not one.doubts
+    )

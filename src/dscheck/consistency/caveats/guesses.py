@@ -1,0 +1,88 @@
+"""The alternative readings of an interpreted history: those that its reader has added, and the checker's."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.readings import Reading
+from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
+from dscheck.consistency.versioned_kv.readings import iter_version_readings
+from dscheck.histories.alternatives import Change
+from dscheck.histories.capture.options import mark_affected
+from dscheck.histories.history import SCAN, Alternative, select_rows
+from dscheck.histories.values import NIL
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+
+
+def iter_readings(
+    state: Interpretation, results: Sequence[LevelResult], *, has_beginning: bool = True
+) -> Iterator[Reading]:
+    """Yield the readings in the order in which they combine: first those that interpret the input again.
+
+    Args:
+        has_beginning: false for a partition that continues another one.
+    """
+    alternatives = state.recorded.alternatives
+    for one in alternatives:
+        if one.change is not None:
+            yield Reading(one.cause, one.remedy, partial(_change_input, one.change), one.doubts)
+    yield from iter_version_readings(state, results)
+    if state.decisions.is_initial_unknown and has_beginning:
+        yield MISSING_WRITES
+    on_keys = [one for one in alternatives if one.change is None and one.keys != frozenset()]
+    if on_keys:
+        named = _select_witnessed(state, on_keys, results) or on_keys
+        cause = " or ".join(dict.fromkeys(one.cause for one in named))
+        yield Reading(cause, named[0].remedy, partial(_leave_out_keys, on_keys))
+    elif state.left_out_options and not state.recorded.account.allow_vacuous:
+        yield Reading(next(iter(state.left_out_options.values())).cause, "", partial(_leave_out_keys, ()))
+
+
+def _change_input(change: Change, state: Interpretation) -> list[Interpretation]:
+    return [state.decisions.apply_to(change(state.source))]
+
+
+def _select_witnessed(
+    state: Interpretation, alternatives: Sequence[Alternative], results: Sequence[LevelResult]
+) -> list[Alternative]:
+    """Return the alternatives that touch the keys of a witness."""
+    anomalies = (one for result in results if result.verdict is Verdict.VIOLATED for one in result.anomalies)
+    rows = [row for anomaly in anomalies for row in anomaly.witness.operations]
+    witnesses = select_rows(state.recorded, np.array(rows, np.int64))
+    keys = set((witnesses.key if witnesses.micro is None else witnesses.micro.key).tolist())
+    return [one for one in alternatives if one.keys is None or one.keys & keys]
+
+
+def _leave_out_keys(alternatives: Sequence[Alternative], state: Interpretation) -> list[Interpretation]:
+    """Leave out the keys of the alternatives, and those with an option that the data type lacks."""
+    history = state.recorded
+    options = {} if history.account.allow_vacuous else state.left_out_options
+    if any(one.keys is None for one in alternatives):
+        return []
+    keys = [key for one in alternatives for key in one.keys or ()]
+    affected = mark_affected(history, options) | np.isin(history.key, keys)
+    if history.micro is not None and not options:
+        is_scan = history.micro.kind == SCAN  # it may return any key
+        micro = history.micro.select(~(np.isin(history.micro.key, keys) | is_scan))
+        affected = np.where(np.diff(history.micro.offsets) > 0, np.diff(micro.offsets) == 0, affected)
+        state = state.change(lambda one: replace(one, micro=micro))
+    elif not _has_independent_keys(state):
+        return []
+    return [] if affected.all() else [state.without(affected)]
+
+
+def _has_independent_keys(state: Interpretation) -> bool:
+    """Return whether a correct history stays correct without the operations on some keys."""
+    specification = state.decisions.specification
+    if isinstance(specification, VersionedKeyValue):
+        history = state.recorded
+        is_on_one_key = history.calls("get", "put", "cas", "delete", "expire") & (history.key != NIL)
+        return specification.versions != "consecutive" and bool(is_on_one_key.all())
+    return state.decisions.is_keyed

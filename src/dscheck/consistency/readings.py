@@ -1,0 +1,152 @@
+"""Check a history under its alternative readings, so that no guess decides a verdict.
+
+`set(k, 1, ttl=5)` followed by `get(k) -> nil` looks like a lost write, but the key may have expired. So the
+history is checked again without that read. If the violation is then gone, the verdict is undecided, and names
+the question. Likewise, "holds" stands only if the stricter readings pass too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import combinations
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Account, Omission
+from dscheck.common.errors import DscheckError
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+
+Check = Callable[[Interpretation], Iterable[LevelResult]]
+"""Checks another interpretation within the same budget. It gives no results once that is used up."""
+
+_MAX_FOR_ALL_COMBINATIONS: Final = 4
+"""More readings than this are checked one by one, and all together."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """An alternative to a guess. One without `doubts` may explain a violation."""
+
+    cause: str
+    remedy: str
+    interpret: Callable[[Interpretation], Sequence[Interpretation]]
+    """Returns what to check for this reading, with the same rows. A violation in any of it stands.
+
+    It raises DscheckError if the reading does not fit the input.
+    """
+    doubts: tuple[Omission, ...] = ()
+    """If there are any, the reading may show a violation instead. They remain unless it passes."""
+
+
+def check_readings(
+    state: Interpretation, results: list[LevelResult], readings: Sequence[Reading], check: Check
+) -> tuple[Interpretation, list[LevelResult]]:
+    """Keep the verdicts on which the readings agree. Return the interpretation with its remaining doubts."""
+    results = _confirm_violations(state, results, [one for one in readings if not one.doubts], check)
+    return _confirm_passes(state, results, [one for one in readings if one.doubts], check)
+
+
+def _iter_groups(readings: Sequence[Reading]) -> Iterator[Sequence[Reading]]:
+    """Yield combinations of the readings, smallest first, since two guesses may matter only together."""
+    count = len(readings)
+    sizes = range(1, count + 1) if count <= _MAX_FOR_ALL_COMBINATIONS else (1, count)
+    for size in sizes:
+        yield from combinations(readings, size)
+
+
+def _check_group(
+    state: Interpretation, group: Sequence[Reading], check: Check
+) -> list[tuple[Interpretation, LevelResult]] | None:
+    """Return the results under all of these readings; None if they do not fit the input."""
+    variants: Sequence[Interpretation] = [state]
+    try:
+        for reading in group:
+            variants = [other for variant in variants for other in reading.interpret(variant)]
+        return [(variant, result) for variant in variants for result in check(variant)]
+    except DscheckError:
+        return None
+
+
+def _confirm_violations(
+    state: Interpretation, results: list[LevelResult], readings: Sequence[Reading], check: Check
+) -> list[LevelResult]:
+    confirmed = {result.level: result for result in results}
+    standing = [result for result in results if result.verdict is Verdict.VIOLATED]
+    for group in _iter_groups(readings):
+        if not standing:
+            break
+        if (checked := _check_group(state, group, check)) is None:
+            continue
+        remaining = {
+            one.level: (other, one) for other, one in reversed(checked) if one.verdict is Verdict.VIOLATED
+        }
+        for result in standing:
+            if result.level not in remaining:
+                confirmed[result.level] = _doubt_violation(result, group, state.recorded.account)
+                continue
+            other, repeated = remaining[result.level]
+            if np.array_equal(other.recorded.key, state.recorded.key):  # else its words would not fit the log
+                confirmed[result.level] = _choose_witnesses(result, repeated)
+        standing = [result for result in standing if result.level in remaining]
+    return [confirmed[result.level] for result in results]
+
+
+def _doubt_violation(result: LevelResult, group: Sequence[Reading], account: Account) -> LevelResult:
+    """Make a violation undecided, or add a warning if the user accepts the guesses."""
+    cause = " together with ".join(dict.fromkeys(one.cause for one in group))
+    remedies = "".join(f"; {remedy}" for remedy in dict.fromkeys(one.remedy for one in group) if remedy)
+    if account.allow_vacuous:
+        return replace(result, warnings=(*result.warnings, f"the violation may be due to {cause}{remedies}"))
+    question = f"the apparent violation may be due to {cause}"
+    return replace(undecided_if_violated(result, question + remedies), question=question)
+
+
+def _choose_witnesses(first: LevelResult, second: LevelResult) -> LevelResult:
+    """Return the anomalies of the second check, each in the words of the first if that has found it too."""
+    anomalies = []
+    for anomaly in second.anomalies:
+        rows = set(anomaly.witness.operations)
+        anomalies.append(next((one for one in first.anomalies if rows <= {*one.witness.operations}), anomaly))
+    return replace(first, anomalies=tuple(anomalies))
+
+
+def _confirm_passes(
+    state: Interpretation, results: list[LevelResult], readings: Sequence[Reading], check: Check
+) -> tuple[Interpretation, list[LevelResult]]:
+    passes = [result for result in results if result.verdict is Verdict.HOLDS]
+    if not (passes and readings):
+        return state, results
+    failed: list[Reading] = []
+    for group in _iter_groups(readings):
+        if len(group) > 1 and failed:  # the verdict is undecided already
+            break
+        checked = _check_group(state, group, check)
+        if not (checked and _are_passes(passes, [result for _, result in checked], state.recorded.account)):
+            failed += group
+    remaining = dict.fromkeys(doubt for one in failed for doubt in one.doubts)
+    cleared = {doubt for one in readings for doubt in one.doubts} - remaining.keys()
+    added = Account(left_out=tuple(one for one in remaining if one not in state.recorded.account.left_out))
+    results = [replace(result, account=_clear(result.account, cleared) + added) for result in results]
+    return state.change(lambda one: replace(one, account=_clear(one.account, cleared))), results
+
+
+def _are_passes(passes: Sequence[LevelResult], others: Sequence[LevelResult], account: Account) -> bool:
+    """Return whether the other results hold without new doubts, at the same levels if they have those."""
+    known = {*account.doubts, *(doubt for result in passes for doubt in result.account.doubts)}
+    levels = {result.level for result in passes}
+    if levels <= {result.level for result in others}:
+        others = [result for result in others if result.level in levels]
+    return all(
+        result.verdict is Verdict.HOLDS
+        and (result.account.allow_vacuous or known.issuperset(result.account.doubts))
+        for result in others
+    )
+
+
+def _clear(account: Account, doubts: Container[Omission]) -> Account:
+    left_out = (replace(one, may_hide_violation=False) if one in doubts else one for one in account.left_out)
+    return replace(account, left_out=tuple(left_out))
