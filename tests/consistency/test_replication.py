@@ -10,7 +10,8 @@ import pytest
 from brute import replication as brute
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.replication import check
+from dscheck.common.limits import Limits
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.histories.building import Builder
 from dscheck.histories.history import FAIL, INFO, OK
 
@@ -51,7 +52,7 @@ def test_agrees_with_the_definition(datatype, level, definition):
     for seed in range(400):
         history = generate(Random(seed), datatype)
         operations = [history.operation(row) for row in range(len(history))]
-        (result,) = check.check(history, datatype, [level])
+        (result,) = get_data_type(datatype).check_guarantees(history, [level], Limits())
         assert (result.verdict is not Verdict.VIOLATED) == definition(operations), seed
         if level == "convergent":
             assert (result.verdict is Verdict.UNDECIDED) == (not brute.list_final_reads(operations)), seed

@@ -9,7 +9,7 @@ import pytest
 from brute.deliveries import check_guarantees
 from brute.orders import is_linearizable
 from dscheck import DscheckError, Verdict, verify
-from dscheck.consistency.deliveries.check import list_levels
+from dscheck.consistency.deliveries.check import QUEUE_LEVELS
 from dscheck.histories.building import Builder
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import by_name
@@ -54,7 +54,7 @@ def test_a_lost_or_duplicated_element_is_not_linearizable(name: str) -> None:
     for _ in range(scale_count(2000)):
         history = generate_history(with_info(MENUS[name]), random.randint(2, 6), random)
         if not verify(history, model=name, consistency=["exactly-once"], allow_vacuous=True):
-            result = verify(history, model=name, consistency=[*list_levels(name)])
+            result = verify(history, model=name, consistency=QUEUE_LEVELS)
             if result.verdict is Verdict.VIOLATED:
                 violations += 1
                 assert not is_linearizable(history, by_name(name))

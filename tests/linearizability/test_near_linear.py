@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from brute.orders import is_linearizable
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
-from dscheck.consistency.linearizability.near_linear.dispatch import DATATYPES, check_keys
+from dscheck.consistency.linearizability.near_linear.dispatch import check_keys, list_supported
 from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, NEVER, OK, History
 from dscheck.histories.values import NIL
@@ -37,7 +37,8 @@ def assert_matches_oracle(history: History, datatype: str, *, least_first: bool 
     """Assert that the verdict is correct or not applicable, and return it."""
     options = {"largest_first": False} if least_first else {}
     spec = by_name(get_datatype(datatype), **options)
-    (result,) = check_keys(history, get_datatype(datatype), least_first=least_first)
+    ordered = replace(history, hints={**history.hints, "order": "min"}) if least_first else history
+    (result,) = check_keys(ordered, get_datatype(datatype))
     if result.verdict is not None:
         expected = Verdict.HOLDS if is_linearizable(history, spec) else Verdict.VIOLATED
         assert result.verdict is expected, list(map(history.operation, range(len(history))))
@@ -47,7 +48,7 @@ def assert_matches_oracle(history: History, datatype: str, *, least_first: bool 
 
 
 def test_every_data_type_is_tested() -> None:
-    assert set(map(get_datatype, MENUS)) == set(DATATYPES)
+    assert set(map(get_datatype, MENUS)) == set(list_supported())
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from corpus import CORPUS, entries, needs_corpus
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.datatypes import build_specification
-from dscheck.consistency.linearizability.near_linear.dispatch import DATATYPES, check_keys
+from dscheck.consistency.linearizability.near_linear.dispatch import check_keys, list_supported
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.reading import read
@@ -28,7 +28,7 @@ def test_labels_and_the_general_search_agree(folder: str) -> None:
     for entry in list_entries(folder):
         history = read(CORPUS / entry["file"])
         specification = build_specification(history)
-        if specification.name not in DATATYPES:
+        if specification.name not in list_supported():
             continue
         results = check_keys(history, specification.name)
         if any(result.verdict is None for result in results):

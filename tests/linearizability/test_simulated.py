@@ -34,7 +34,7 @@ def test_accepts_a_correct_object(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.sampled(ci=3)
-@pytest.mark.parametrize("name", sorted(CLIENTS.keys() & set(dispatch.DATATYPES)))
+@pytest.mark.parametrize("name", sorted(CLIENTS.keys() & set(dispatch.list_supported())))
 def test_near_linear_algorithms_and_search_agree(name: str) -> None:
     spec = by_name(name)
     random = Random(name)

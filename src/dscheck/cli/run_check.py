@@ -10,9 +10,9 @@ from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import join_with_and
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
-from dscheck.consistency.isolation.bank import BANK_LEVELS
 from dscheck.consistency.level_result import INTERRUPT_REASON, mark_unchecked
 from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
 from dscheck.consistency.verification import CRASH_FREE, Verification
@@ -60,7 +60,7 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
         result = _include_level(default, history, requested)
     except DscheckError:  # the history itself is valid: the default check accepted it
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
-    further = _list_further_levels(result.datatype, requested)
+    further = get_data_type(result.datatype).list_further_levels(requested)
     if (diverged := _find_lost_writes(result, history, requested)) is not None:
         result, further = diverged, (*further, "eventual")
     return replace(
@@ -68,15 +68,6 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
         requested_levels=tuple(dict.fromkeys((requested, *further))),
         remarks=tuple(filter(None, [databases.get_remark(name)])),
     )
-
-
-def _list_further_levels(datatype: str, requested: str) -> tuple[str, ...]:
-    """Return the levels that also decide the verdict, because `requested` overlooks lost data."""
-    if datatype == "bank":  # a bank history cannot decide weak levels
-        return tuple(BANK_LEVELS)
-    if datatype == "log" and requested in ("linearizable", "sequentially-consistent"):
-        return ("at-least-once",)  # a poll may always return nothing
-    return ()
 
 
 def _find_lost_writes(result: Verification, history: History, requested: str) -> Verification | None:

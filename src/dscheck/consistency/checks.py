@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
 
 import numpy as np
 import numpy.typing as npt
@@ -17,6 +16,8 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.caveats.clock_resolution import needs_real_time
 from dscheck.consistency.caveats.ignored_operations import check_with_ignored, mark_left_out, mark_with_steps
 from dscheck.consistency.caveats.time_unit import undecided_if_unit_suspect
+from dscheck.consistency.data_types.bank import BANK_LEVELS
+from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.consistency.definitions.implications import Implications, propagate_verdicts
 from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
@@ -37,12 +38,13 @@ from dscheck.consistency.level_result import (
 )
 from dscheck.consistency.levels import (
     IMPLICATIONS,
+    NAMES,
     REGISTER_IMPLICATIONS,
     Family,
     resolve,
 )
 from dscheck.consistency.linearizability import check as linearizability
-from dscheck.consistency.linearizability.explanations import REGISTERS, add_initial_value_advice
+from dscheck.consistency.linearizability.explanations import add_initial_value_advice
 from dscheck.consistency.replication import availability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions.registers import check as sessions
@@ -51,11 +53,6 @@ from dscheck.consistency.unknown_initial import search as unknown_initial
 from dscheck.histories.history import History
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 
-_LEVELS_OF_FINAL_READS: Final = {
-    "counter": "convergent",
-    **dict.fromkeys(deliveries.DATATYPES, "at-least-once"),
-}
-
 
 class HistoryChecks:
     """Runs the checkers on one history within a shared budget."""
@@ -63,6 +60,7 @@ class HistoryChecks:
     def __init__(self, state: Interpretation, budget: Budget) -> None:
         self._state = state
         self.history, self.datatype = state.history, state.decisions.datatype
+        self._data_type = get_data_type(self.datatype)
         self.requested = list(dict.fromkeys(map(resolve, state.decisions.levels)))
         """The requested levels, with their families; empty for the default."""
         self._budget = budget
@@ -80,7 +78,7 @@ class HistoryChecks:
     def implications(self) -> Implications:
         """The implications between levels that are valid for this data type."""
         is_built_in = not is_own(self._state.decisions.specification)
-        is_simple = self.history.micro is None and self.datatype in REGISTERS
+        is_simple = self.history.micro is None and self._data_type.is_register
         return REGISTER_IMPLICATIONS if is_built_in and is_simple else IMPLICATIONS
 
     def choose_default_level(self) -> tuple[str, Family]:
@@ -88,8 +86,8 @@ class HistoryChecks:
         if self._state.decisions.is_transactional:
             timed = self.history.ordered_in_time
             return "strict-serializable" if timed else "strong-session-serializable", Family.TRANSACTIONS
-        if self.datatype in ("total-queue", "log"):
-            return "exactly-once", Family.DELIVERIES
+        if self._data_type.default_level:
+            return resolve(self._data_type.default_level)
         timed = self.history.ordered_in_time
         return "linearizable" if timed else "sequentially-consistent", Family.OBJECTS
 
@@ -101,7 +99,7 @@ class HistoryChecks:
         if self.history.final is not None and not self.history.ordered_in_time:
             # Without real time, the default level may order a final read before all writes. So also check a
             # level that puts the final reads last.
-            level = _LEVELS_OF_FINAL_READS.get(self.datatype, "eventual")
+            level = self._data_type.final_read_level
             if all(result.level != level for result in results):
                 with suppress(DscheckError):  # it does not apply to the data type
                     results += self._check_levels([resolve(level)])
@@ -115,13 +113,13 @@ class HistoryChecks:
                 self._check_or_abort(family, self._list_isolation_levels())
             )
         if family is Family.DELIVERIES:
-            return self._check_or_abort(family, deliveries.list_levels(self.datatype))
+            return self._check_deliveries()
         if level == "linearizable" and (results := self._refute_drained_queue()):
             return results
         results = self._check_or_abort(family, [level])
-        if results[0].verdict is Verdict.VIOLATED and self.datatype in deliveries.DATATYPES:
-            return results + self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
-        if results[0].verdict is Verdict.HOLDS or self.datatype not in REGISTERS:
+        if results[0].verdict is Verdict.VIOLATED and (delivered := self._check_deliveries()):
+            return results + delivered
+        if results[0].verdict is Verdict.HOLDS or not self._data_type.is_register:
             return results
         try:
             return results + self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
@@ -130,14 +128,19 @@ class HistoryChecks:
                 mark_unchecked(name, f"not applicable: {error}") for name in sessions.DEFAULT_LEVELS
             ]
 
+    def _check_deliveries(self) -> list[LevelResult]:
+        """Check the delivery guarantees that the data type has, if any."""
+        names = [name for name in deliveries.LEVELS if name in self._data_type.guarantees]
+        return self._check_or_abort(Family.DELIVERIES, names) if names else []
+
     def _refute_drained_queue(self) -> list[LevelResult]:
         """Return the results of a queue with final reads that lost or duplicated a job; else nothing.
 
         Such a queue is not linearizable, but a search for that proof can take exponential time.
         """
-        if self.datatype != "unordered-queue" or self.history.final is None:
+        if not self._data_type.counts_before_search or self.history.final is None:
             return []
-        results = self._check_or_abort(Family.DELIVERIES, deliveries.list_levels(self.datatype))
+        results = self._check_deliveries()
         if results[0].verdict is not Verdict.VIOLATED:
             return []
         return [replace(results[0], level="linearizable", implied_by=results[0].level), *results]
@@ -157,18 +160,17 @@ class HistoryChecks:
     def _list_isolation_levels(self) -> list[str]:
         """Return the isolation levels, and the related ones, that the history can decide."""
         if self.history.micro is None:
-            return [*bank.BANK_LEVELS, *LEVELS] if bank.is_bank(self.history) else list(LEVELS)
+            return [*BANK_LEVELS, *LEVELS] if bank.is_bank(self.history) else list(LEVELS)
         timed = self.history.ordered_in_time
         claimed = timestamps.LEVELS if isolation.has_usable_timestamps(self.history) else ()
         names = [*LEVELS, *claimed]
         return [name for name in names if timed or not needs_real_time(name)]
 
     def _check_levels(self, requested: Sequence[tuple[str, Family]]) -> list[LevelResult]:
-        if self.datatype == "log":
-            requested = [
-                (name, Family.DELIVERIES if name in deliveries.ISOLATION else level_family)
-                for name, level_family in requested
-            ]
+        own_isolation = set(deliveries.ISOLATION).intersection(self._data_type.guarantees)
+        requested = [
+            (name, Family.DELIVERIES if name in own_isolation else family) for name, family in requested
+        ]
         isolation_levels = [name for name, family in requested if family is Family.TRANSACTIONS]
         if isolation_levels and not self._state.decisions.is_transactional:
             name = isolation_levels[0]
@@ -221,8 +223,9 @@ class HistoryChecks:
     def _mark_used(self, family: Family) -> npt.NDArray[np.bool_]:
         """Return the operations that the family's checker either checks or rejects."""
         history = self.history
-        if family is Family.DELIVERIES or (family is Family.REPLICATION and self.datatype == "log"):
-            return deliveries.mark_used_operations(history, self.datatype)
+        has_guarantees = any(name in NAMES[family] for name in self._data_type.guarantees)
+        if has_guarantees and (used := self._data_type.mark_used(history)) is not None:
+            return used
         if history.micro is not None:
             plain = history.calls(*READS, *WRITES, CAS) if family is Family.SESSIONS else False
             return mark_with_steps(history) | plain
@@ -233,8 +236,9 @@ class HistoryChecks:
     def _run(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
         """Run a family's checker with what is known of the beginning and of the end of the history."""
         # Without real time, only the marks show that the final reads came after all other operations.
-        has_marks_only = history.final is not None and not history.ordered_in_time and self.datatype != "log"
-        if has_marks_only and (late := [name for name in names if name in final_reads.LEVELS]):
+        has_marks_only = history.final is not None and not history.ordered_in_time
+        late = [name for name in names if name in final_reads.LEVELS]
+        if has_marks_only and late and self._data_type.places_final_reads:
             others = [name for name in names if name not in late]
             results = self._run(family, final_reads.place_last(history), late)
             if others:
@@ -253,6 +257,8 @@ class HistoryChecks:
         return unknown_initial.check(replace(self._state, history=history), family, names, run_known)
 
     def _run_checker(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
+        # The checkers of a bank, and of the sessions of a set, build on that of linearizability, which
+        # consults the data types. So they are selected here: a `DataType` cannot import them.
         match family:
             case Family.OBJECTS:
                 if self.datatype == "bank":
@@ -264,20 +270,38 @@ class HistoryChecks:
                 )
             case Family.SESSIONS:
                 return self._check_sessions(history, names)
-            case Family.DELIVERIES:
-                return deliveries.check(history, self.datatype, names, self.limits)
-            case Family.REPLICATION:
-                return replication.check(history, self.datatype, names)
+            case Family.DELIVERIES | Family.REPLICATION:
+                return self._check_guarantees(family, history, names)
+
+    def _check_guarantees(self, family: Family, history: History, names: Sequence[str]) -> list[LevelResult]:
+        """Check availability, and the levels for which the data type has its own checker."""
+        shares = [name for name in names if name.startswith(availability.LEVEL)]
+        own = [name for name in names if name not in shares]
+        for name in own:
+            self._require_guarantee(family, history, name)
+        results = self._data_type.check_guarantees(history, own, self.limits) if own else []
+        results += replication.check_availability(history, shares)
+        return sorted(results, key=lambda result: names.index(result.level))
+
+    def _require_guarantee(self, family: Family, history: History, level: str) -> None:
+        """Raise DscheckError if the level does not apply to the history."""
+        has_transactions = family is Family.REPLICATION and history.micro is not None
+        if level in self._data_type.guarantees and not has_transactions:
+            return
+        found = "transactions" if has_transactions else f"operations on a {self.datatype}"
+        names = list_data_types(lambda one: level in one.guarantees)
+        applicable = (
+            ", ".join(names)
+            if family is Family.DELIVERIES
+            else f"a {' or a '.join(sorted(names, reverse=True))}"
+        )
+        raise DscheckError(f"{history.name} has {found}, but {level} applies only to {applicable}")
 
     def _check_object(self, level: str, history: History) -> list[LevelResult]:
         return linearizability.check_interpreted(replace(self._state, history=history), level, self.limits)
 
     def _check_sessions(self, history: History, names: Sequence[str]) -> list[LevelResult]:
-        if self.datatype == "counter" and not history.calls(*READS).all():
-            raise DscheckError(
-                f"{history.name} has operations on a counter, which has no versions for {names[0]} to "
-                "compare: request convergent, which checks that the final reads agree with the updates"
-            )
+        self._data_type.validate_session_level(history, names[0])
         if self.datatype == "set":
             results = sets.check(history, names, IMPLICATIONS, self.limits)
         else:

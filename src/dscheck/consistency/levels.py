@@ -8,10 +8,11 @@ from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
+from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.definitions import databases, isolation_levels
 from dscheck.consistency.definitions.implications import Implications, collect_implied, implies
 from dscheck.consistency.deliveries import check as deliveries
-from dscheck.consistency.isolation import bank, timestamps
+from dscheck.consistency.isolation import timestamps
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.replication import check as replication
 from dscheck.consistency.sessions.registers import check as sessions
@@ -55,7 +56,7 @@ ALIASES: Final = {
 
 NAMES: Final[Mapping[Family, tuple[str, ...]]] = {
     Family.OBJECTS: linearizability.LEVELS,
-    Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamps.LEVELS, *bank.BANK_LEVELS),
+    Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamps.LEVELS, *BANK_LEVELS),
     Family.SESSIONS: tuple(sessions.LEVELS),
     Family.DELIVERIES: deliveries.LEVELS,
     Family.REPLICATION: replication.LEVELS,
@@ -101,7 +102,7 @@ def resolve(name: str) -> tuple[str, Family]:
         return plain, Family.REPLICATION
     if (level := isolation_levels.canonicalize(plain)) in isolation_levels.LEVELS:
         return level, Family.TRANSACTIONS
-    if plain in (*timestamps.LEVELS, *bank.BANK_LEVELS):
+    if plain in (*timestamps.LEVELS, *BANK_LEVELS):
         return plain, Family.TRANSACTIONS
     if sessions.is_supported(plain):
         return sessions.canonicalize(plain), Family.SESSIONS

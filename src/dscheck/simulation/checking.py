@@ -14,6 +14,8 @@ from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.caveats.vacuity import measure_activity
+from dscheck.consistency.data_types.data_type import MinimalTest
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
 from dscheck.consistency.level_result import undecided_if_violated
@@ -29,7 +31,6 @@ from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
 """A comma, unless it separates the parameters of one level."""
-_READ_WRITE_TYPES: Final = ("register", "cas-register", "set", "counter", "log", "list-append", "rw-register")
 _SETTLED_LEVELS: Final = ("convergent", "lossless")
 """If no read is marked as final, these levels take the last ones, which may rightly be stale."""
 _SAMPLE_STEPS: Final = 50
@@ -160,17 +161,21 @@ def _build_violated(verification: Verification) -> RunCheck:
     violated = list(verification.filter_by_verdict(Verdict.VIOLATED))
     names = {anomaly.name for result in violated for anomaly in result.anomalies}
     phrase = _format_phrase(verification)
-    if verification.datatype == "unique-ids" and phrase == "is not linearizable":
-        phrase = "has a duplicate id"
+    requested = verification.requested_levels
+    failed = tuple(result.level for result in violated if result.level in requested)
+    violation = get_data_type(verification.datatype).violation
+    if violation and failed == requested[:1] == ("linearizable",):
+        phrase = f"has {violation}"
     return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset(names or {phrase}))
 
 
 def _find_vacuity(verification: Verification) -> str:
     """Return why the calls were too few to test anything. `verify` only reports that too many failed."""
     history, datatype = verification.history, verification.datatype
-    if datatype == "unique-ids" and (history.outcome == OK).sum() < 2:
+    minimal_test = get_data_type(datatype).minimal_test
+    if minimal_test is MinimalTest.TWO_IDS and (history.outcome == OK).sum() < 2:
         return "fewer than two ids were generated"
-    if datatype in _READ_WRITE_TYPES:
+    if minimal_test is MinimalTest.READ_AFTER_WRITE:
         activity = measure_activity(history, Decisions(datatype=datatype), lambda _: ())
         return "" if activity.is_tested or activity.has_read_after_write else "no read followed a write"
     return ""

@@ -12,7 +12,8 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Doubt, Exercise, Guess
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.deliveries.records import are_steps
+from dscheck.consistency.data_types.data_type import MinimalTest
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.passes import Decisions
@@ -104,7 +105,7 @@ class Activity:
             return ""
         if not self.successes:
             return "no operation succeeded"
-        if datatype == "unique-ids" and self.successes == 1:
+        if get_data_type(datatype).minimal_test is MinimalTest.TWO_IDS and self.successes == 1:
             return "only one id was generated"
         if self.is_tested:
             return ""
@@ -369,20 +370,12 @@ def _list_accesses(history: History, datatype: str, part: slice, left_out: Rows 
 
     reads = ~mark_calls(_list_acknowledged_functions(history, datatype))
     writes = mark_calls(adding)
-    if datatype == "log":
-        for index in np.flatnonzero(mark_calls(["txn"])).tolist():
-            steps = history.values.value(int(history.argument[rows[index]]))
-            step_kinds = {step[0] for step in steps} if are_steps(steps) else set()
-            reads[index], writes[index] = "poll" in step_kinds, "send" in step_kinds
+    reads, writes = get_data_type(datatype).correct_accesses(history, rows, reads, writes)
     return _Accesses(rows, history.key[rows], reads, writes)
 
 
 def _list_acknowledged_functions(history: History, datatype: str) -> list[str]:
     """Return the functions whose results are mere acknowledgements."""
-    if datatype == "log":
-        return [name for name in history.functions if name not in ("poll", "read", "txn")]
-    if datatype == "bank":
-        return ["transfer"]
     silent = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
     declared = [one.name for one in declared_functions(datatype).values() if one.result in silent]
     names = [name for name in history.functions if name in declared]

@@ -11,22 +11,21 @@ from collections.abc import Iterable
 import numpy as np
 
 from dscheck.common.formatting import plural
-from dscheck.consistency.interpretation.initial_values import add_initial_puts
+from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import cite, explain_look_alike, format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL, Codes
-from dscheck.specifications.meanings import PUTS_AND_TAKES
 
 
 class QueueChecker:
     """Checks all queues of a history."""
 
-    def __init__(self, history: History, datatype: str) -> None:
-        put, take = PUTS_AND_TAKES[datatype]
+    def __init__(self, history: History, put: str, take: str, *, is_drained: bool) -> None:
+        """`is_drained` says that the workload empties the queues at its end."""
         self._recorded_rows = len(history)
         self._history = history = add_initial_puts(history, put) if history.metadata.initial else history
-        self._is_drained = datatype == "total-queue"
+        self._is_drained = is_drained
         takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         self._takes = takes[np.argsort(history.key[takes], kind="stable")]
         """The removals that did not fail, including those that found the queue empty; sorted by key."""

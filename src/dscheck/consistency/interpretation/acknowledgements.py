@@ -6,8 +6,6 @@ checker may rely only on results whose meaning is certain.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
@@ -15,13 +13,14 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._compat import aliases
-from dscheck.common.account import Account, Guess, Omission
-from dscheck.consistency.interpretation.counter_results import are_counter_values, may_be_wrong_values
-from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes, interpret_deletes
+from dscheck.common.account import Account, Doubt, Guess, Omission
+from dscheck.consistency.data_types.registry import get_exact_type
+from dscheck.consistency.interpretation.delete_results import drop_uncertain_deletes
+from dscheck.consistency.interpretation.success_words import is_acknowledgement
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
-from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
-from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
+from dscheck.histories.values import COMPOUND, NIL, Codes
+from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.key_value import KeyValue
 from dscheck.specifications.meanings import PUTS_AND_TAKES, declared_functions
@@ -37,8 +36,6 @@ _REMEDIES: Final = {
 }
 _ALWAYS_SUCCESSFUL: Final = (ResultKind.ACKNOWLEDGEMENT, ResultKind.CHANGED)
 _REPORTING_CHANGES: Final = (ResultKind.CHANGED, ResultKind.NUMBER)
-_ACKNOWLEDGEMENTS: Final = frozenset({"ok", "done", "success", "succeeded", "stored", "acknowledged", "ack"})
-_COUNTER_ADVICE: Final = "; if they are the new value, call the function add_and_get"
 
 
 def list_result_kinds(model: str | Specification) -> dict[str, ResultKind]:
@@ -52,7 +49,11 @@ RESULT_KINDS: Final = {name: list_result_kinds(name) for name in SPECIFICATIONS}
 
 
 def normalise_results(
-    history: History, specification: Specification, *, keeps_acknowledgements: bool = False
+    history: History,
+    specification: Specification,
+    *,
+    keeps_acknowledgements: bool = False,
+    is_initial_unknown: bool = False,
 ) -> tuple[History, tuple[str, ...]]:
     """Replace the results of updates with true, false or nil; return the history and any warnings.
 
@@ -64,20 +65,13 @@ def normalise_results(
         history = restore_echoes(history)
     if not kinds:
         return history, ()
-    datatype = "" if is_own(specification) else specification.name
+    data_type = get_exact_type(specification)
     is_uninterpreted = (history.outcome == OK) & (history.result != NIL)
-    if datatype == "kv":
-        history, interpreted = interpret_deletes(history)
-        is_uninterpreted[interpreted] = False
+    history, interpreted = data_type.interpret_results(history, is_initial_unknown=is_initial_unknown)
+    is_uninterpreted[interpreted] = False
     result, warnings, left_out = history.result.copy(), [], []
     for function in history.functions:
         rows = np.flatnonzero(history.calls(function) & is_uninterpreted)
-        if datatype == "payments" and function == "pay":
-            receipts = (history.values.value(code) for code in result[rows].tolist())
-            is_acknowledged = np.array([*map(_is_acknowledgement, receipts)], np.bool_)
-            if are_receipts(history, rows[~is_acknowledged]):
-                result[rows[is_acknowledged & (result[rows] != history.values.code(False))]] = NIL
-                continue
         is_owned = function == "acquire" and specification.knows_processes
         if (
             is_owned
@@ -87,22 +81,18 @@ def normalise_results(
             result[rows] = NIL  # SETNX returns 1 for success; fencing tokens would differ
         if function not in kinds or not len(rows):
             continue
-        if datatype == "counter" and are_counter_values(history, rows):
-            continue
         echoes = _mark_echoes(history, rows, kinds[function])
         result[rows[echoes]] = NIL
         others = rows[~echoes]
         codes, first, inverse = np.unique(result[others], return_index=True, return_inverse=True)
         values = [history.values.value(code) for code in codes.tolist()]
         result[others] = _encode_meanings(history, values, others[first], function, kinds[function])[inverse]
-        unchecked = [value for value in values if not _is_acknowledgement(value)]
+        unchecked = [value for value in values if not is_acknowledgement(value)]
         if unchecked and kinds[function] in _ALWAYS_SUCCESSFUL:
-            hint = _COUNTER_ADVICE if datatype == "counter" else ""
-            hint = _describe_second_receipt(history, rows) if datatype == "payments" else hint
-            warnings.append(
-                f"results of {function}, such as {format_value(unchecked[0])}, are not checked{hint}"
-            )
-            left_out.append(_describe_unchecked(history, datatype, function, rows))
+            hint, doubt = data_type.explain_unchecked(history, function, rows)
+            example = f"results of {function}, such as {format_value(unchecked[0])}"
+            warnings.append(f"{example}, are not checked; {hint}" if hint else f"{example}, are not checked")
+            left_out.append(_describe_unchecked(function, len(rows), doubt))
     account = history.account + Account(left_out=tuple(left_out))
     return replace(history, result=result, account=account), tuple(warnings)
 
@@ -126,38 +116,12 @@ def _encode_meanings(
     return np.array([history.values.code(meaning) for meaning in meanings], np.int64)
 
 
-def _describe_unchecked(history: History, datatype: str, function: str, rows: Codes) -> Omission:
-    """Describe results that are read as acknowledgements, and whether they suggest a violation."""
-    suspicion = ""
-    if datatype == "counter" and may_be_wrong_values(history, rows):
-        suspicion = "they look like values of the counter, but not all of them fit"
-    elif datatype == "payments" and _are_unshared(history, rows):
-        suspicion = _describe_second_receipt(history, rows).removeprefix("; ")
-    elif datatype == "set" and _changes_too_often(history, function, rows):
-        suspicion = f"if 1 means that the set changed, as for Redis, one {function} too many returned it"
-        remedy = "record true and false for that, or null if they only acknowledge the call"
-        return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
-    if not suspicion:
-        return Omission(f"results of {function}", len(rows), "read as acknowledgements", ignored=True)
-    remedy = "record null if they only acknowledge the call" + (
-        _COUNTER_ADVICE if datatype == "counter" else ""
-    )
-    return Omission(f"results of {function}", len(rows), suspicion, remedy, may_hide_violation=True)
-
-
-def _changes_too_often(history: History, function: str, rows: Codes) -> bool:
-    """Whether results are 0 and 1, and an element has more 1s than the opposite calls on it allow."""
-    if not np.isin(history.result[rows], (0, 1)).all():
-        return False
-
-    def count_elements(chosen: Codes) -> Counter[tuple[int, int]]:
-        return Counter(zip(history.key[chosen].tolist(), history.argument[chosen].tolist(), strict=True))
-
-    undone = np.flatnonzero(
-        history.calls("add", "remove") & ~history.calls(function) & (history.outcome != FAIL)
-    )
-    surplus = count_elements(rows[history.result[rows] == 1]) - count_elements(undone)
-    return max(surplus.values(), default=0) > 1
+def _describe_unchecked(function: str, count: int, doubt: Doubt | None) -> Omission:
+    """Describe results that are read as acknowledgements. With a doubt, they may hide a violation."""
+    what = f"results of {function}"
+    if doubt is None:
+        return Omission(what, count, "read as acknowledgements", ignored=True)
+    return Omission(what, count, doubt.reason, doubt.remedy, may_hide_violation=True)
 
 
 class OtherPartitionResults(dict[str, list[object]]):
@@ -168,42 +132,6 @@ def _get_other_results(history: History, function: str) -> list[Any]:
     """In an out-of-core check, return one example of each kind of the function's results; else nothing."""
     hint = history.hints.get("elsewhere")
     return list(hint.get(function, ())) if isinstance(hint, OtherPartitionResults) else []
-
-
-def are_receipts(history: History, rows: Codes) -> bool:
-    """Whether the results of `pay` are receipts: there are several payments, and no two share one."""
-    return (
-        _are_unshared(history, rows)
-        and len({payment for payment, _ in _list_payment_results(history, rows)}) > 1
-    )
-
-
-def _are_unshared(history: History, rows: Codes) -> bool:
-    """Whether no two payments returned the same value."""
-    payment_by_result: dict[int, int] = {}
-    return all(
-        payment_by_result.setdefault(result, payment) == payment
-        for payment, result in _list_payment_results(history, rows)
-    )
-
-
-def _describe_second_receipt(history: History, rows: Codes) -> str:
-    """Return a hint about a payment with two different results, which may be mere words such as `created`."""
-    first_results: dict[int, int] = {}
-    for payment, result in _list_payment_results(history, rows):
-        if first_results.setdefault(payment, result) != result:
-            name, first, second = (
-                format_value(history.values.value(code)) for code in (payment, first_results[payment], result)
-            )
-            return f"; if {first} and {second} are receipts, {name} was paid twice"
-    return ""
-
-
-def _list_payment_results(history: History, rows: Codes) -> Iterator[tuple[int, int]]:
-    """Yield the codes of the payment and of the result for each call."""
-    for argument, result in zip(history.argument[rows].tolist(), history.result[rows].tolist(), strict=True):
-        payment, *_ = history.values.item_codes(argument) if COMPOUND <= argument < ATOM else (argument,)
-        yield payment, result
 
 
 def _mark_echoes(history: History, rows: Codes, kind: ResultKind) -> npt.NDArray[np.bool_]:
@@ -260,19 +188,12 @@ def interpret_result(value: Any, kind: ResultKind) -> Any:
     if kind is ResultKind.BOOLEAN:
         return bool(value) if value in (0, 1) else AMBIGUOUS
     if kind is ResultKind.NUMBER:
-        return None if isinstance(value, str) and _is_acknowledgement(value) else value
+        return None if isinstance(value, str) and is_acknowledgement(value) else value
     if isinstance(value, bool) and kind is not ResultKind.ACKNOWLEDGEMENT:
         return value
     if kind in _ALWAYS_SUCCESSFUL:
         return AMBIGUOUS if value is False else None
-    return None if value == 1 or _is_acknowledgement(value) else AMBIGUOUS
-
-
-def _is_acknowledgement(value: Any) -> bool:
-    """Whether a result is a boolean or a word such as "OK"."""
-    return isinstance(value, bool) or (
-        isinstance(value, str) and value.lower().strip(":+ ") in _ACKNOWLEDGEMENTS
-    )
+    return None if value == 1 or is_acknowledgement(value) else AMBIGUOUS
 
 
 def is_falsifiable(history: History, specification: Specification) -> bool:

@@ -97,7 +97,7 @@ def may_be_revisions(history: History) -> bool:
     """Whether the results of updates strictly increase, as a store's revision numbers do."""
     outcome = np.where(mark_updates_with_results(history), history.outcome, np.uint8(FAIL)).astype(np.uint8)
     updates = replace(history, outcome=outcome, hints={})
-    return all(result.verdict is Verdict.HOLDS for result in unique_ids.check(updates, "sequence"))
+    return all(result.verdict is Verdict.HOLDS for result in unique_ids.check(updates, is_sequence=True))
 
 
 def drop_update_results(history: History) -> History:

@@ -10,15 +10,15 @@ import numpy as np
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.histories.history import APPEND, DELETE, FAIL, OK, READ, WRITE, History
-from dscheck.histories.values import NIL, Codes, Values
+from dscheck.consistency.data_types.registry import get_data_type, list_data_types
+from dscheck.histories.history import APPEND, DELETE, OK, READ, WRITE, History
+from dscheck.histories.values import Codes, Values
 from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
 from dscheck.specifications.specification import Call, Specification, format_literal
 
 UNKNOWN_INITIAL: Final = "unknown"
 """The value of the option `initial` with which each key may have had any value."""
-_WITH_UNKNOWN: Final = ("register", "cas-register", "kv", "counter", "set", "versioned-kv")
 
 
 def supports_unknown_initial(history: History, specification: Specification | None, datatype: str) -> bool:
@@ -26,7 +26,7 @@ def supports_unknown_initial(history: History, specification: Specification | No
     if is_own(specification):
         return False
     if history.micro is None:
-        return datatype in _WITH_UNKNOWN
+        return get_data_type(datatype).supports_unknown_initial
     kinds = history.micro.kinds
     return datatype != "set" and (kinds <= {READ, WRITE, DELETE} or kinds <= {READ, APPEND})
 
@@ -37,9 +37,10 @@ def check_initial_option(
     """Raise DscheckError if the option `initial` would have no effect on the data type."""
     is_unknown, option = same(initial, UNKNOWN_INITIAL), format_option("initial")
     if is_unknown and not supports_unknown_initial(history, specification, datatype):
+        supported = list_data_types(lambda one: one.supports_unknown_initial)
         raise DscheckError(
             f"{history.name} has operations on a {datatype}, but initial values can be unknown only for the "
-            f"built-in {', '.join(_WITH_UNKNOWN)}, and for transactions on either registers or lists: "
+            f"built-in {', '.join(supported)}, and for transactions on either registers or lists: "
             f"leave {option} out, and check a log that begins with a known state"
         )
     if is_own(specification):
@@ -98,38 +99,6 @@ def _reject_per_key_values(history: History, specification: Specification, initi
             f"{format_literal(initial)} looks like a value for each key, but `initial` applies to every key: "
             "if they differ, record a write of each as the first operations"
         )
-
-
-def add_initial_puts(history: History, function: str) -> History:
-    """Add calls of `function` that insert the initial elements, or acquire a lock that is initially held.
-
-    The new operations come last in row order and first in time.
-    """
-    initial = history.metadata.initial
-    elements = [history.values.code(element) for element in ([None] if initial is True else initial)]
-    keys = np.unique(history.key[history.outcome != FAIL])
-    count = len(keys) * len(elements)
-    names = tuple(dict.fromkeys([*history.functions, function]))
-    invoked = int(history.invoked.min(initial=0)) - 2 * count + 2 * np.arange(count)
-    columns: dict[str, Any] = {
-        "process": np.full(count, NIL),
-        "function": np.full(count, names.index(function), np.uint16),
-        "outcome": np.full(count, OK, np.uint8),
-        "key": np.repeat(keys, len(elements)),
-        "argument": np.tile(np.array(elements, np.int64), len(keys)),
-        "result": np.full(count, NIL),
-        "invoked": invoked,
-        "returned": invoked + 1,
-        "line": np.zeros(count, np.int64),
-    }
-    if history.file is not None:
-        columns["file"] = np.zeros(count, np.int32)
-    if history.final is not None:
-        columns["final"] = np.zeros(count, np.bool_)
-    extended: dict[str, Any] = {
-        name: np.concatenate([getattr(history, name), column]) for name, column in columns.items()
-    }
-    return replace(history, **extended, functions=names, invoke_time=None, return_time=None)
 
 
 def strip_initial_elements(history: History) -> History:

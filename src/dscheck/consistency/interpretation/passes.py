@@ -16,9 +16,9 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Account
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation import datatypes, final_reads, workloads
 from dscheck.consistency.interpretation.acknowledgements import normalise_results, warn_of_untaken_element
-from dscheck.consistency.interpretation.counter_results import mark_updates_with_results
 from dscheck.consistency.interpretation.extras import leave_out_extras
 from dscheck.consistency.interpretation.function_names import canonicalise_functions, rename_functions
 from dscheck.consistency.interpretation.implicit_keys import infer_keys
@@ -38,10 +38,8 @@ from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
 from dscheck.specifications.equality import same
 from dscheck.specifications.lock import Semaphore
 from dscheck.specifications.meanings import declared_functions
-from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import Specification
 
-_CHECKED_BY_NAME: Final = ("log", "total-queue", "bank")
 _ANY_INITIAL: Final = (
     "each key may have had any initial value; no call that timed out before the log takes effect in it"
 )
@@ -91,8 +89,8 @@ class Decisions:
 
     @property
     def needs_order(self) -> bool:
-        """Whether the order of operations matters; ids are unique or not in any order."""
-        return self.datatype != "unique-ids"
+        """Whether the order of operations matters."""
+        return get_data_type(self.datatype).needs_order
 
     def apply_to(self, history: History) -> Interpretation:
         """Interpret a history in line with these decisions, and make those that are still open."""
@@ -249,10 +247,11 @@ def _choose_datatype(state: Interpretation) -> Interpretation:
         return state.decide(datatype=_name_for_checks(model), specification=model)
     datatype = datatypes.resolve_transactional(history, model) if model else datatypes.detect(history)
     has_objects = history.micro is None and datatype in SPECIFICATIONS
+    has_transactions = history.micro is not None and datatype in _WITH_ISOLATION
     return state.decide(
         datatype=datatype,
         specification=datatypes.build_specification(history, datatype) if has_objects else None,
-        is_transactional=datatype == "bank" or (history.micro is not None and datatype in _WITH_ISOLATION),
+        is_transactional=has_transactions or get_data_type(datatype).is_transactional,
         is_guessed="datatype" not in history.hints,
     )
 
@@ -263,7 +262,8 @@ def _name_for_checks(model: Specification) -> str:
     Some checkers are selected by the name of a built-in type, and never call `step`. So a user's type with
     such a name and its own `step` gets another name.
     """
-    built_in = SPECIFICATIONS.get(model.name) if model.name in _CHECKED_BY_NAME else None
+    data_type = get_data_type(model.name)
+    built_in = data_type.specification if data_type.default_level or data_type.is_transactional else None
     is_namesake = built_in is not None and type(model).step is not built_in.step
     return f"user-defined {model.name}" if is_namesake else model.name
 
@@ -278,18 +278,11 @@ def _check_options(state: Interpretation) -> Interpretation:
 
 
 def _normalise_results(state: Interpretation) -> Interpretation:
-    """Run `normalise_results`, unless the results may be values of a counter with an unknown initial value.
-
-    Such a counter can reach any number, so no result can be dismissed as unreachable.
-    """
-    history, decisions = state.history, state.decisions
-    if decisions.is_initial_unknown and decisions.datatype == "counter":
-        rows = mark_updates_with_results(history)
-        is_count = np.isin(history.result, (0, 1)) | (history.result == history.argument)
-        results = np.unique(history.result[rows]).tolist()
-        if not is_count[rows].all() and all(is_number(history.values.value(code)) for code in results):
-            return state
-    normalise = partial(normalise_results, keeps_acknowledgements=decisions.keeps_acknowledgements)
+    normalise = partial(
+        normalise_results,
+        keeps_acknowledgements=state.decisions.keeps_acknowledgements,
+        is_initial_unknown=state.decisions.is_initial_unknown,
+    )
     return _for_specification(normalise)(state)
 
 

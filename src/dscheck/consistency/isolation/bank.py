@@ -20,6 +20,7 @@ from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.level_result import (
     Anomaly,
@@ -35,7 +36,6 @@ from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.bank import Bank, account_name, list_nil_balances, parse_balances, parse_transfer
 
-BANK_LEVELS: Final = ("constant-total", "non-negative-balances")
 _BASES_WITH_CONSTANT_TOTAL: Final = (
     "serializable",
     "repeatable-read",

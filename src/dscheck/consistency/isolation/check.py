@@ -10,6 +10,7 @@ from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.definitions.isolation_levels import (
     IMPLICATIONS,
@@ -110,7 +111,7 @@ def _resolve_levels(history: History, levels: Sequence[str] | None, *, is_bank: 
     """Return the canonical names of these levels; by default, all that apply to the history."""
     supported = list(LEVELS)
     if is_bank:
-        supported += bank.BANK_LEVELS
+        supported += BANK_LEVELS
     elif levels or has_usable_timestamps(history):
         supported += timestamps.LEVELS
     if levels is None:

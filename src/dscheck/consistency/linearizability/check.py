@@ -21,14 +21,8 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
-from dscheck.consistency.interpretation.counter_results import (
-    NEW_VALUE_WARNING,
-    drop_update_results,
-    mark_updates_with_results,
-    may_be_revisions,
-    treat_as_previous_values,
-)
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
@@ -36,9 +30,7 @@ from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, 
 from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
-from dscheck.consistency.versioned_kv import check as versioned_kv
 from dscheck.histories.history import History
-from dscheck.specifications.counter import Counter
 from dscheck.specifications.lock import ReentrantLock
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
@@ -93,20 +85,22 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
     if "txn" in specification.functions:
         history = convert_to_operations(history)
     positions.validate_positions(history)
-    budget = Budget(limits)
+    budget, data_type = Budget(limits), get_exact_type(specification)
 
     def run(reading: History) -> LevelResult:
         is_initial_unknown = state.decisions.is_initial_unknown
-        if type(specification) is VersionedKeyValue and level == "linearizable":
-            return versioned_kv.check(reading, specification, budget, is_initial_unknown=is_initial_unknown)
-        if type(specification) is VersionedKeyValue and not is_initial_unknown:
-            return _check_sequential_store(reading, specification, level, budget)
+        decided = data_type.check_order(
+            reading, specification, level, budget, is_initial_unknown=is_initial_unknown
+        )
+        if decided is not None:
+            return decided
         if not is_initial_unknown:
             return _run_checker(reading, specification, level, budget.remaining())
         assert level == "linearizable", "other levels need a search for the initial values"
         return prelude.check(
             reading,
             specification,
+            data_type.find_preludes,
             lambda longer, its_type: _run_checker(longer, its_type, level, budget.remaining()),
         )
 
@@ -123,20 +117,6 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
     return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result]
 
 
-def _check_sequential_store(
-    history: History, store: VersionedKeyValue, level: str, budget: Budget
-) -> LevelResult:
-    """Try linearizability first: its checker is much faster than the search, and accepts every call."""
-    if history.ordered_in_time:
-        pairs = positions.find_back_to_back(history)
-        if pairs is None or not pairs.overlapping:  # so real-time order includes program order
-            result = versioned_kv.check(history, store, budget, is_initial_unknown=False)
-            if result.verdict is not Verdict.VIOLATED:
-                implied_by = result.level if result.verdict is Verdict.HOLDS else None
-                return replace(result, level=level, implied_by=implied_by)
-    return _run_checker(history, store, level, budget.remaining())
-
-
 def _recheck_other_readings(
     result: LevelResult, history: History, specification: Specification, run: Callable[[History], LevelResult]
 ) -> tuple[LevelResult, tuple[str, ...]]:
@@ -144,18 +124,7 @@ def _recheck_other_readings(
     if (lenient := treat_true_as_acknowledgement(history, specification)) is not None:
         lenient_history, warnings = lenient
         return run(lenient_history), warnings
-    if type(specification) is not Counter or not mark_updates_with_results(history).any():
-        return result, ()
-    readings = [(treat_as_previous_values(history), "are read as the counter's previous value")]
-    if may_be_revisions(history):
-        readings.append(
-            (drop_update_results(history), "are not checked, as they may be revisions of the store")
-        )
-    for reading, note in readings:
-        other = run(reading)
-        if other.verdict is not Verdict.VIOLATED:
-            return other, (f"the results of updates {note}",)
-    return result, (NEW_VALUE_WARNING,)
+    return get_exact_type(specification).recheck(result, history, run)
 
 
 def _recheck_as_reentrant(result: LevelResult, history: History, budget: Budget) -> LevelResult:

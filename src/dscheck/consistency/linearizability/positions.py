@@ -21,6 +21,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.errors import DscheckError
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import FAIL, NEVER, OK, History
 
@@ -190,3 +191,11 @@ def _agrees_with_timestamps(history: History) -> bool:
     order = np.argsort(positions, kind="stable")
     order = order[positions[order] != NEVER]
     return not bool((np.diff(times[order]) < 0).any())
+
+
+def require_real_time(history: History) -> None:
+    if not history.ordered_in_time:
+        raise DscheckError(
+            f"{history.name} ({history.format}) does not record real-time order, so linearizability "
+            "cannot be checked: request sequentially-consistent"
+        )

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -48,6 +48,20 @@ class Prelude:
     """The candidates for each counter. The argument of its call in `groups` is an index into these."""
 
 
+class Preludes(NamedTuple):
+    """The preludes to try for one history."""
+
+    likely: Prelude
+    """With the values that the history forces."""
+    complete: Prelude
+    """With all candidates."""
+    specification: Specification
+    """One that has the functions of the preludes too."""
+
+
+FindPreludes = Callable[[History, Specification], Preludes]
+
+
 class _TooManyCandidatesError(Exception):
     """The first value of a counter leaves too many initial values open."""
 
@@ -71,25 +85,26 @@ class _CounterFromAnyValue(Counter):
 
 
 def check(
-    history: History, specification: Specification, run: Callable[[History, Specification], LevelResult]
+    history: History,
+    specification: Specification,
+    find: FindPreludes,
+    run: Callable[[History, Specification], LevelResult],
 ) -> LevelResult:
     """Check with the likeliest values first, which keeps written values unique for the fast algorithms."""
     try:
-        likely, complete = _find_preludes(history, specification)
+        likely, complete, specification = find(history, specification)
     except _TooManyCandidatesError:
         return mark_unchecked("linearizable", "too many updates overlap the first read of a counter")
-    if isinstance(specification, Counter):
-        specification = _CounterFromAnyValue(list(complete.starts.values()))
     result = _run_after(likely, history, specification, run)
     if result.verdict is Verdict.VIOLATED and complete != likely:
         return _run_after(complete, history, specification, run)
     return result
 
 
-def find_evidence(history: History, specification: Specification) -> list[int]:
+def find_evidence(history: History, specification: Specification, find: FindPreludes) -> list[int]:
     """Return a row for each key that must have had a value before the history began."""
     try:
-        prelude, _ = _find_preludes(history, specification)
+        prelude = find(history, specification).likely
     except _TooManyCandidatesError:
         return []
     # a counter that is too low has more likely lost an update
@@ -101,18 +116,24 @@ def find_evidence(history: History, specification: Specification) -> list[int]:
     return [row for key, row in prelude.evidence.items() if key not in low]
 
 
-def _find_preludes(history: History, specification: Specification) -> tuple[Prelude, Prelude]:
-    """Return the prelude with the values that the history forces, and that with all candidates."""
+def find_for_registers(history: History, specification: Specification) -> Preludes:
     likely, complete = Prelude(), Prelude()
-    if isinstance(specification, Counter):
-        _add_counters(history, complete)
-        return complete, complete
-    if specification.name == "set":
-        _add_sets(history, likely, complete)
-    else:
-        _add_registers(history, specification.blind[0], likely, complete)
+    _add_registers(history, specification.blind[0], likely, complete)
     complete.evidence = likely.evidence
-    return likely, complete
+    return Preludes(likely, complete, specification)
+
+
+def find_for_sets(history: History, specification: Specification) -> Preludes:
+    likely, complete = Prelude(), Prelude()
+    _add_sets(history, likely, complete)
+    complete.evidence = likely.evidence
+    return Preludes(likely, complete, specification)
+
+
+def find_for_counters(history: History) -> Preludes:
+    complete = Prelude()
+    _add_counters(history, complete)
+    return Preludes(complete, complete, _CounterFromAnyValue(list(complete.starts.values())))
 
 
 def _iter_early(history: History, settles: Rows) -> Iterator[tuple[int, int, list[Operation]]]:

@@ -10,10 +10,10 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import LinearizationReport
-from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import is_falsifiable
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
@@ -25,10 +25,6 @@ from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import OutOfTimeError, TransitionTable
 from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import FAIL, History
-from dscheck.specifications.catalogue import SPECIFICATIONS
-from dscheck.specifications.key_value import KeyValue
-from dscheck.specifications.queue import PriorityQueue
-from dscheck.specifications.specification import Specification
 
 _MAX_WITNESSES: Final = 3
 """The number of violated keys that get a witness."""
@@ -44,17 +40,9 @@ SEARCH_ALGORITHM: Final = "search over configurations (Wing and Gong 1993, Lowe 
 _TIES: Final = "several processes invoked an operation at the instant their previous one completed"
 
 
-def require_real_time(history: History) -> None:
-    if not history.ordered_in_time:
-        raise DscheckError(
-            f"{history.name} ({history.format}) does not record real-time order, so linearizability "
-            "cannot be checked: request sequentially-consistent"
-        )
-
-
 def check(history: History, table: TransitionTable, limits: Limits) -> LevelResult:
     """Check that every object of the history is linearizable."""
-    require_real_time(history)
+    positions.require_real_time(history)
     budget = Budget(limits)
     pairs = positions.find_back_to_back(history)
     if pairs is None or not len(pairs.first):
@@ -154,20 +142,12 @@ def is_linearizable(history: History, table: TransitionTable, limits: Limits) ->
 def _run_near_linear(history: History, table: TransitionTable, limits: Limits) -> dict[int, KeyResult]:
     """Return the results that the data type's near-linear algorithm decides, by key code."""
     specification = table.specification
-    applies = specification.name in dispatch.DATATYPES
-    applies &= type(specification) is SPECIFICATIONS.get(specification.name)
-    if not applies or not _matches_metadata(history, specification):
+    algorithm = get_exact_type(specification).near_linear
+    if algorithm is None or not algorithm.applies_to(history, specification):
         return {}
     results = dispatch.check_keys(history, specification.name, seconds=limits.seconds, reasons=False)
     code = history.values.code
     return {code(result.key): result for result in results if result.verdict is not None}
-
-
-def _matches_metadata(history: History, specification: Specification) -> bool:
-    """Whether the specification agrees with what the near-linear algorithms read from the metadata."""
-    if isinstance(specification, PriorityQueue):
-        return specification.largest_first is not history.metadata.least_first
-    return not isinstance(specification, KeyValue) or dispatch.is_empty_string_absent(history)
 
 
 def _prepare_search(

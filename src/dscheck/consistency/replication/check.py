@@ -9,8 +9,7 @@ available        every function succeeds at least once; `available:0.9` also req
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import cached_property
+from collections.abc import Callable, Sequence
 from time import perf_counter
 from typing import Final
 
@@ -23,15 +22,9 @@ from dscheck.consistency.level_result import MISSING_PARTS_REASON, Finding, Leve
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
 from dscheck.histories.history import History
-from dscheck.specifications.catalogue import SPECIFICATIONS
+from dscheck.specifications.counter import Counter
 
-_DATATYPES: Final = {
-    "convergent": ("set", "counter"),
-    "lossless": ("set", "log"),
-    "prefix-closed": ("set",),
-    "session-ordered": ("log",),
-}
-LEVELS: Final = (*_DATATYPES, availability.LEVEL)
+LEVELS: Final = ("convergent", "lossless", "prefix-closed", "session-ordered", availability.LEVEL)
 _ALGORITHMS: Final = {
     "convergent": "comparison of the final reads with the updates",
     "lossless": "comparison of the last read or the polls with the updates (Jepsen's set-full, kafka)",
@@ -48,19 +41,68 @@ def is_supported(level: str) -> bool:
     return level in LEVELS
 
 
-def check(history: History, datatype: str, levels: Sequence[str]) -> list[LevelResult]:
-    """Check these levels of a normalised history. Raises DscheckError if one does not apply to it."""
-    checker, results = _Checker(history, datatype), []
+def check_availability(history: History, levels: Sequence[str]) -> list[LevelResult]:
+    """Check levels of availability, which apply to any data type."""
+    return _check_each(history, levels, lambda level: availability.check_availability(history, level))
+
+
+def check_counters(history: History, levels: Sequence[str]) -> list[LevelResult]:
+    """Check `convergent`. Raises DscheckError if the history lacks real time or has other functions."""
+    _require_real_time(history, levels[0])
+    _require_only(history, levels[0], Counter.functions)
+    return _check_each(history, levels, lambda _: counters.check_convergence(history, _group_by_key(history)))
+
+
+def check_sets(history: History, levels: Sequence[str]) -> list[LevelResult]:
+    """Check levels of grow-only sets. Raises DscheckError as `check_counters` does."""
+    _require_real_time(history, levels[0])
+    _require_only(history, levels[0], ("add", "read"))
+    is_read = history.calls("read")
+    objects = [sets.GrowOnlySet(history, rows, is_read) for rows in _group_by_key(history)]
+    checks = {
+        "convergent": sets.check_convergence,
+        "lossless": sets.check_loss,
+        "prefix-closed": sets.check_prefixes,
+    }
+    return _check_each(
+        history,
+        levels,
+        lambda level: checks[level](objects),
+        warn_of_loss=lambda: _warn_of_loss(objects, levels),
+    )
+
+
+def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
+    """Check `lossless` and `session-ordered`. Raises DscheckError if the history lacks real time."""
+    _require_real_time(history, levels[0])
+    log = LogChecker(history)
+
+    def find(level: str) -> Finding:
+        return log.find_overtaken() if level == "lossless" else log.find_reorderings(per_process=True)
+
+    return _check_each(history, levels, find, size=str(log), warn_of_loss=log.warn_of_unpolled)
+
+
+def _check_each(
+    history: History,
+    levels: Sequence[str],
+    find: Callable[[str], Finding],
+    *,
+    size: str = "",
+    warn_of_loss: Callable[[], tuple[str, ...]] = tuple,
+) -> list[LevelResult]:
+    """Make a result of each level's finding. `warn_of_loss` returns what `lossless` leaves open."""
+    results = []
     for level in levels:
         start = perf_counter()
-        finding = checker.check(level)
+        finding = find(level)
         result = LevelResult(
             level=level,
             verdict=finding.verdict,
-            covered="; ".join(filter(None, (checker.describe_coverage(level), finding.reason))),
+            covered="; ".join(filter(None, (size or format_size(history), finding.reason))),
             algorithm=_ALGORITHMS.get(level, "counting of successful operations"),
             anomalies=finding.anomalies,
-            warnings=checker.list_warnings(level, levels) if finding.verdict is Verdict.HOLDS else (),
+            warnings=warn_of_loss() if level == "lossless" and finding.verdict is Verdict.HOLDS else (),
             seconds=perf_counter() - start,
             account=history.account,
         )
@@ -69,73 +111,33 @@ def check(history: History, datatype: str, levels: Sequence[str]) -> list[LevelR
     return results
 
 
-class _Checker:
-    """Holds what the levels of one history share."""
+def _group_by_key(history: History) -> list[list[int]]:
+    rows: dict[int, list[int]] = {}
+    for row, key in enumerate(history.key.tolist()):
+        rows.setdefault(key, []).append(row)
+    return [*rows.values()]
 
-    def __init__(self, history: History, datatype: str) -> None:
-        self._history, self._datatype = history, datatype
 
-    @cached_property
-    def _objects(self) -> list[list[int]]:
-        """The rows of each key."""
-        rows: dict[int, list[int]] = {}
-        for row, key in enumerate(self._history.key.tolist()):
-            rows.setdefault(key, []).append(row)
-        return [*rows.values()]
+def _require_real_time(history: History, level: str) -> None:
+    if not history.ordered_in_time:
+        raise DscheckError(f"{history.name} does not record real time, which {level} needs")
 
-    @cached_property
-    def _sets(self) -> list[sets.GrowOnlySet]:
-        is_read = self._history.calls("read")
-        return [sets.GrowOnlySet(self._history, rows, is_read) for rows in self._objects]
 
-    @cached_property
-    def _log(self) -> LogChecker:
-        return LogChecker(self._history)
+def _require_only(history: History, level: str, functions: Sequence[str]) -> None:
+    if others := [name for name in history.functions if name not in functions and history.calls(name).any()]:
+        raise DscheckError(
+            f"{history.name} has calls of {join_with_and(others)}, but {level} applies only to "
+            f"{join_with_and(functions)}: request another level"
+        )
 
-    def check(self, level: str) -> Finding:
-        if level not in _DATATYPES:
-            return availability.check_availability(self._history, level)
-        self._require_applicable(level)
-        if self._datatype == "log":
-            is_loss = level == "lossless"
-            return self._log.find_overtaken() if is_loss else self._log.find_reorderings(per_process=True)
-        if self._datatype == "counter":
-            return counters.check_convergence(self._history, self._objects)
-        checks = {"convergent": sets.check_convergence, "lossless": sets.check_loss}
-        return checks.get(level, sets.check_prefixes)(self._sets)
 
-    def _require_applicable(self, level: str) -> None:
-        history, datatype = self._history, self._datatype
-        if datatype not in _DATATYPES[level] or history.micro is not None:
-            found = f"operations on a {datatype}" if history.micro is None else "transactions"
-            applicable = " or a ".join(_DATATYPES[level])
-            raise DscheckError(f"{history.name} has {found}, but {level} applies only to a {applicable}")
-        if not history.ordered_in_time:
-            raise DscheckError(f"{history.name} does not record real time, which {level} needs")
-        supported = ("add", "read") if datatype == "set" else SPECIFICATIONS[datatype].functions
-        others = [name for name in history.functions if name not in supported and history.calls(name).any()]
-        if others and datatype != "log":
-            raise DscheckError(
-                f"{history.name} has calls of {join_with_and(others)}, but {level} applies only to "
-                f"{join_with_and(supported)}: request another level"
-            )
-
-    def describe_coverage(self, level: str) -> str:
-        is_log = self._datatype == "log" and level in _DATATYPES
-        return str(self._log) if is_log else format_size(self._history)
-
-    def list_warnings(self, level: str, levels: Sequence[str]) -> tuple[str, ...]:
-        """Return what a lossless set or log leaves open."""
-        if level != "lossless":
-            return ()
-        if self._datatype == "log":
-            return self._log.warn_of_unpolled()
-        warnings = []
-        if count := sum(one.count_unconfirmed() for one in self._sets):
-            warnings.append(f"no read began after the adds of {plural(count, 'acknowledged element')}")
-        if "convergent" not in levels and (anomalies := sets.check_convergence(self._sets).anomalies):
-            warnings.append(
-                f"{anomalies[0].witness.sentence}. The level lossless allows that: to forbid it, use "
-                f"{format_option('consistency', 'convergent')}"
-            )
-        return tuple(warnings)
+def _warn_of_loss(objects: list[sets.GrowOnlySet], levels: Sequence[str]) -> tuple[str, ...]:
+    warnings = []
+    if count := sum(one.count_unconfirmed() for one in objects):
+        warnings.append(f"no read began after the adds of {plural(count, 'acknowledged element')}")
+    if "convergent" not in levels and (anomalies := sets.check_convergence(objects).anomalies):
+        warnings.append(
+            f"{anomalies[0].witness.sentence}. The level lossless allows that: to forbid it, use "
+            f"{format_option('consistency', 'convergent')}"
+        )
+    return tuple(warnings)

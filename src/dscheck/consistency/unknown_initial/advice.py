@@ -7,6 +7,7 @@ from dataclasses import replace
 import numpy as np
 
 from dscheck.common.option_names import format_option
+from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.initial_values import supports_unknown_initial
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult
@@ -46,8 +47,11 @@ def _find_observers(state: Interpretation, rows: list[int]) -> set[int]:
     history, specification = state.history, state.decisions.specification
     if history.micro is None and specification is not None:
         related = np.flatnonzero(np.isin(history.key, history.key[rows]))
-        if history.ordered_in_time or state.decisions.datatype in ("set", "counter"):
-            evidence = prelude.find_evidence(select_rows(history, related), specification)
+        data_type = get_exact_type(specification)
+        if history.ordered_in_time or not data_type.is_register:
+            evidence = prelude.find_evidence(
+                select_rows(history, related), specification, data_type.find_preludes
+            )
             return set(related[evidence].tolist())
     return _find_readers(history)
 

@@ -15,6 +15,7 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions.implications import implies
 from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.interpretation.passes import Interpretation
@@ -72,7 +73,7 @@ def propose(state: Interpretation, family: Family) -> Registers | Lists | None:
     if family not in (Family.OBJECTS, Family.TRANSACTIONS, Family.SESSIONS):
         return None
     if history.micro is None:
-        if state.decisions.datatype in ("set", "counter", "versioned-kv") or not can_rename(history):
+        if not get_data_type(state.decisions.datatype).is_register or not can_rename(history):
             return None
     elif APPEND in history.micro.kinds or state.decisions.datatype == "list-append":
         return None if family is Family.OBJECTS else Lists(history)

@@ -15,7 +15,7 @@ from dscheck.common.limits import STOP_REASONS, Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import LevelResult, append_doubts, choose_verdict
-from dscheck.consistency.linearizability.realtime import require_real_time
+from dscheck.consistency.linearizability.positions import require_real_time
 from dscheck.consistency.versioned_kv.witness import build_anomaly
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.parsing.times import UNIT_NAMES

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -16,6 +17,7 @@ from dscheck.consistency.operation_formatting import (
 )
 from dscheck.histories.history import FAIL, History
 from dscheck.histories.values import Codes
+from dscheck.specifications.specification import Specification
 
 OBSERVES: Final = 0
 """The role of a read-only function. The numbers of roles and obstacles are the engine's."""
@@ -80,6 +82,20 @@ class KeyResult:
     """If the algorithm does not apply: the reason."""
 
 
+class Algorithm(ABC):
+    """A near-linear check of linearizability. The general search takes the keys that it does not decide."""
+
+    def applies_to(self, history: History, specification: Specification) -> bool:
+        """Whether the algorithm reads the history as the specification does."""
+        return True
+
+    @abstractmethod
+    def check_keys(
+        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
+    ) -> list[KeyResult]:
+        """Return the result of each key, in order of first appearance; see `dispatch.check_keys`."""
+
+
 Violation = tuple[tuple[int, ...], str]
 """Rows that are inconsistent whatever else happened, and their explanation."""
 
@@ -88,30 +104,36 @@ class NotApplicableError(Exception):
     """A near-linear check does not apply; the message gives the reason."""
 
 
-def check_each_key(
-    history: History, rows: Codes | None, find_violation: Callable[[History, Sequence[int]], Violation | None]
-) -> list[KeyResult]:
-    """Run `find_violation` on the rows of each key; return the results in order of first appearance."""
-    selected = np.arange(len(history)) if rows is None else np.sort(rows)
-    selected = selected[history.outcome[selected] != FAIL]
-    keys, first = np.unique(history.key[selected], return_index=True)
-    order = np.argsort(history.key[selected], kind="stable")
-    parts = np.split(selected[order], np.searchsorted(history.key[selected][order], keys)[1:])
-    results = []
-    for index in np.argsort(first).tolist():
-        key, count = history.values.value(int(keys[index])), len(parts[index])
-        try:
-            violation = find_violation(history, parts[index].tolist())
-        except NotApplicableError as error:
-            results.append(KeyResult(key=key, operations=count, verdict=None, reason=str(error)))
-            continue
-        if violation is None:
-            results.append(KeyResult(key=key, operations=count, verdict=Verdict.HOLDS))
-            continue
-        cited = tuple(sorted({*violation[0]}))
-        witness = Witness(operations=cited, sentence=violation[1])
-        violated = KeyResult(
-            key=key, operations=count, verdict=Verdict.VIOLATED, witness=witness, cited_rows=cited
-        )
-        results.append(violated)
-    return results
+@dataclass(frozen=True, slots=True)
+class PerKeyAlgorithm(Algorithm):
+    """An algorithm in Python that checks one key at a time."""
+
+    find_violation: Callable[[History, Sequence[int]], Violation | None]
+    """Gets the rows of one key that did not fail. It may raise NotApplicableError."""
+
+    def check_keys(
+        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
+    ) -> list[KeyResult]:
+        selected = np.arange(len(history)) if rows is None else np.sort(rows)
+        selected = selected[history.outcome[selected] != FAIL]
+        keys, first = np.unique(history.key[selected], return_index=True)
+        order = np.argsort(history.key[selected], kind="stable")
+        parts = np.split(selected[order], np.searchsorted(history.key[selected][order], keys)[1:])
+        results = []
+        for index in np.argsort(first).tolist():
+            key, count = history.values.value(int(keys[index])), len(parts[index])
+            try:
+                violation = self.find_violation(history, parts[index].tolist())
+            except NotApplicableError as error:
+                results.append(KeyResult(key=key, operations=count, verdict=None, reason=str(error)))
+                continue
+            if violation is None:
+                results.append(KeyResult(key=key, operations=count, verdict=Verdict.HOLDS))
+                continue
+            cited = tuple(sorted({*violation[0]}))
+            witness = Witness(operations=cited, sentence=violation[1])
+            violated = KeyResult(
+                key=key, operations=count, verdict=Verdict.VIOLATED, witness=witness, cited_rows=cited
+            )
+            results.append(violated)
+        return results

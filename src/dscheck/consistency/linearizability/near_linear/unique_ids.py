@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.level_result import Witness
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
+from dscheck.consistency.linearizability.near_linear.datatype import Algorithm, KeyResult
 from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import FAIL, NEVER, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
@@ -85,13 +86,12 @@ def _rank_results(history: History, rows: Codes) -> dict[int, int] | None:
     return {code: ranks[value] for code, value in numbers.items()}
 
 
-def check(history: History, datatype: str, rows: Codes | None = None) -> list[KeyResult]:
+def check(history: History, rows: Codes | None = None, *, is_sequence: bool) -> list[KeyResult]:
     """Check each key; return the results in order of first appearance."""
     selected = np.arange(len(history)) if rows is None else rows
     selected = selected[history.outcome[selected] != FAIL]
     with_result = selected[(history.outcome[selected] == OK) & (history.result[selected] != NIL)]
     with_result = with_result[np.argsort(history.key[with_result], kind="stable")]
-    is_sequence = datatype == "sequence"
     ranks = _rank_results(history, with_result) if is_sequence else {}
     results = []
     sorted_keys = history.key[with_result]
@@ -127,4 +127,13 @@ def _build_result(history: History, key: Any, operations: int, conflict: _Confli
     )
 
 
-DATATYPES: Final = ("unique-ids", "sequence")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IdAlgorithm(Algorithm):
+    """Checks that results are distinct; those of a sequence must also increase."""
+
+    is_sequence: bool
+
+    def check_keys(
+        self, history: History, rows: Codes | None, *, seconds: float | None, reasons: bool
+    ) -> list[KeyResult]:
+        return check(history, rows, is_sequence=self.is_sequence)

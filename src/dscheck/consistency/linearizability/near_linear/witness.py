@@ -15,9 +15,10 @@ import numpy.typing as npt
 
 from dscheck.common.limits import Budget
 from dscheck.common.minimization import minimize
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.level_result import Witness
 from dscheck.consistency.linearizability import explanations
-from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
+from dscheck.consistency.linearizability.near_linear.datatype import KeyResult, PerKeyAlgorithm
 from dscheck.consistency.linearizability.near_linear.sets_and_locks import explain_double_acquire
 from dscheck.consistency.linearizability.search import HistorySearch
 from dscheck.consistency.linearizability.transition_table import TransitionTable
@@ -36,8 +37,6 @@ _PREFIX_SECONDS: Final = 0.1
 _PUTS: Final = list_names(lambda one: one.overwrites, synonyms=False) | {
     put for put, _ in PUTS_AND_TAKES.values()
 }
-_UNIQUE_VALUE_TYPES: Final = (*explanations.REGISTERS, "queue", "unordered-queue", "stack", "priority-queue")
-"""The data types in which an observed value identifies the operation that wrote it."""
 
 
 def build_witness(
@@ -48,7 +47,7 @@ def build_witness(
     rows = np.flatnonzero((history.key == key) & (history.outcome != FAIL))
     name = table.specification.name
     witness = None
-    if name in explanations.REGISTERS:
+    if get_data_type(name).is_register:
         witness = explanations.find_stale_read(
             history, sorted({*result.witness.operations, *result.cited_rows})
         )
@@ -70,10 +69,11 @@ def _minimise(
     history: History, table: TransitionTable, rows: _Rows, witness: Witness, budget: Budget
 ) -> Witness:
     name, beginning = table.specification.name, table.specification.beginning
-    if name in ("log", "payments"):  # two operations that contradict each other, whatever else happened
+    data_type = get_data_type(name)
+    if isinstance(data_type.near_linear, PerKeyAlgorithm):  # its rows conflict whatever else happened
         return witness
     # initial contents cannot be left out
-    if name == "mutex" or (beginning and name not in explanations.REGISTERS):
+    if name == "mutex" or (beginning and not data_type.is_register):
         related = rows
     else:
         related = _drop_failed_comparisons(history, _find_related(history, rows, witness.operations))
@@ -108,7 +108,7 @@ def add_writers(
 ) -> Witness:
     """Add to a witness the rows that its sentence cites, and the writers of the values that it observes."""
     shown = {*witness.operations, *cited_rows}
-    if name in _UNIQUE_VALUE_TYPES:
+    if get_data_type(name).returns_written_values:
         codes = history.values.code
         observed = {
             code

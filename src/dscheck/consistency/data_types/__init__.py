@@ -1,0 +1,1 @@
+"""How each data type is checked: `data_type` has the interface, and `registry` lists its implementations."""

@@ -1,0 +1,94 @@
+"""How a counter is checked."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.account import Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Limits
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest, UncheckedResults
+from dscheck.consistency.definitions.register_functions import READS
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.interpretation import counter_results
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.linearizability import prelude
+from dscheck.consistency.replication import check as replication
+from dscheck.histories.history import History
+from dscheck.histories.values import Codes
+from dscheck.specifications.counter import CHANGES, Counter
+from dscheck.specifications.numbers import is_number
+from dscheck.specifications.specification import Specification
+
+_ADVICE: Final = "if they are the new value, call the function add_and_get"
+
+
+class CounterType(DataType):
+    specification = Counter
+    guarantees = ("convergent",)
+    final_read_level = "convergent"
+    minimal_test = MinimalTest.READ_AFTER_WRITE
+    supports_unknown_initial = True
+
+    def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
+        return replication.check_counters(history, levels)
+
+    def validate_session_level(self, history: History, level: str) -> None:
+        if not history.calls(*READS).all():
+            raise DscheckError(
+                f"{history.name} has operations on a counter, which has no versions for {level} to "
+                "compare: request convergent, which checks that the final reads agree with the updates"
+            )
+
+    def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
+        return prelude.find_for_counters(history)
+
+    def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
+        """Keep the results of updates that are values of the counter."""
+        updates = counter_results.mark_updates_with_results(history)
+        if is_initial_unknown and _may_be_any_values(history, updates):
+            return history, np.flatnonzero(updates)
+        for function in CHANGES:
+            rows = np.flatnonzero(updates & history.calls(function))
+            if len(rows) and not counter_results.are_counter_values(history, rows):
+                updates[rows] = False
+        return history, np.flatnonzero(updates)
+
+    def explain_unchecked(self, history: History, function: str, rows: Codes) -> UncheckedResults:
+        if not counter_results.may_be_wrong_values(history, rows):
+            return UncheckedResults(_ADVICE)
+        reason = "they look like values of the counter, but not all of them fit"
+        return UncheckedResults(
+            _ADVICE, Doubt(reason, f"record null if they only acknowledge the call; {_ADVICE}")
+        )
+
+    def recheck(
+        self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
+    ) -> tuple[LevelResult, tuple[str, ...]]:
+        if not counter_results.mark_updates_with_results(history).any():
+            return result, ()
+        readings = [
+            (counter_results.treat_as_previous_values(history), "are read as the counter's previous value")
+        ]
+        if counter_results.may_be_revisions(history):
+            without_results = counter_results.drop_update_results(history)
+            readings.append((without_results, "are not checked, as they may be revisions of the store"))
+        for reading, note in readings:
+            other = run(reading)
+            if other.verdict is not Verdict.VIOLATED:
+                return other, (f"the results of updates {note}",)
+        return result, (counter_results.NEW_VALUE_WARNING,)
+
+
+def _may_be_any_values(history: History, updates: Rows) -> bool:
+    """Whether the results are numbers, and not just row counts or echoes.
+
+    From an unknown initial value a counter can reach any number, so none can be dismissed as unreachable.
+    """
+    is_count = np.isin(history.result, (0, 1)) | (history.result == history.argument)
+    results = np.unique(history.result[updates]).tolist()
+    return not is_count[updates].all() and all(is_number(history.values.value(code)) for code in results)

@@ -1,0 +1,52 @@
+"""How a partitioned log, such as Kafka's, is checked."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from dscheck.common.limits import Limits
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+from dscheck.consistency.deliveries import check as deliveries
+from dscheck.consistency.deliveries.logs import LogChecker
+from dscheck.consistency.deliveries.records import are_steps, mark_log_operations
+from dscheck.consistency.groups import Rows
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.linearizability.near_linear import logs
+from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
+from dscheck.consistency.replication import check as replication
+from dscheck.histories.history import History
+from dscheck.histories.values import Codes
+from dscheck.specifications.log import Log
+
+
+class LogType(DataType):
+    specification = Log
+    default_level = "exactly-once"
+    guarantees = (*deliveries.LEVELS, *deliveries.ISOLATION, "lossless", "session-ordered")
+    final_read_level = "at-least-once"
+    places_final_reads = False
+    minimal_test = MinimalTest.READ_AFTER_WRITE
+    near_linear = PerKeyAlgorithm(logs.find_violation)
+
+    def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
+        if levels[0] in replication.LEVELS:
+            return replication.check_logs(history, levels)
+        return deliveries.check(history, LogChecker, levels)
+
+    def mark_used(self, history: History) -> Rows:
+        return mark_log_operations(history)
+
+    def list_further_levels(self, requested: str) -> tuple[str, ...]:
+        # a poll may always return nothing
+        return ("at-least-once",) if requested in ("linearizable", "sequentially-consistent") else ()
+
+    def correct_accesses(self, history: History, rows: Codes, reads: Rows, writes: Rows) -> tuple[Rows, Rows]:
+        functions, writes = history.function[rows], writes.copy()
+        reads = np.isin(history.functions, ["poll", "read"])[functions]
+        for index in np.flatnonzero(np.isin(history.functions, ["txn"])[functions]).tolist():
+            steps = history.values.value(int(history.argument[rows[index]]))
+            step_kinds = {step[0] for step in steps} if are_steps(steps) else set()
+            reads[index], writes[index] = "poll" in step_kinds, "send" in step_kinds
+        return reads, writes

@@ -1,0 +1,76 @@
+"""How idempotent payments are checked. The result of `pay` may be a receipt, or a mere acknowledgement."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import numpy as np
+
+from dscheck.common.account import Doubt
+from dscheck.consistency.data_types.data_type import DataType, UncheckedResults
+from dscheck.consistency.interpretation.success_words import is_acknowledgement
+from dscheck.consistency.linearizability.near_linear import payments
+from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
+from dscheck.consistency.operation_formatting import format_value
+from dscheck.histories.history import OK, History
+from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
+from dscheck.specifications.payments import Payments
+
+
+class PaymentsType(DataType):
+    specification = Payments
+    near_linear = PerKeyAlgorithm(payments.find_violation)
+
+    def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
+        """Keep the results of `pay` if they are receipts, and clear the acknowledgements among them."""
+        rows = np.flatnonzero(history.calls("pay") & (history.outcome == OK) & (history.result != NIL))
+        result = history.result.copy()
+        receipts = (history.values.value(code) for code in result[rows].tolist())
+        is_acknowledged = np.array([*map(is_acknowledgement, receipts)], np.bool_)
+        if not _are_receipts(history, rows[~is_acknowledged]):
+            return history, rows[:0]
+        result[rows[is_acknowledged & (result[rows] != history.values.code(False))]] = NIL
+        return replace(history, result=result), rows
+
+    def explain_unchecked(self, history: History, function: str, rows: Codes) -> UncheckedResults:
+        hint = _describe_second_receipt(history, rows)
+        if hint and _are_unshared(history, rows):
+            return UncheckedResults(hint, Doubt(hint, "record null if they only acknowledge the call"))
+        return UncheckedResults(hint)
+
+
+def _are_receipts(history: History, rows: Codes) -> bool:
+    """Whether the results of `pay` are receipts: there are several payments, and no two share one."""
+    return (
+        _are_unshared(history, rows)
+        and len({payment for payment, _ in _list_payment_results(history, rows)}) > 1
+    )
+
+
+def _are_unshared(history: History, rows: Codes) -> bool:
+    """Whether no two payments returned the same value."""
+    payment_by_result: dict[int, int] = {}
+    return all(
+        payment_by_result.setdefault(result, payment) == payment
+        for payment, result in _list_payment_results(history, rows)
+    )
+
+
+def _describe_second_receipt(history: History, rows: Codes) -> str:
+    """Return a hint about a payment with two different results, which may be mere words such as `created`."""
+    first_results: dict[int, int] = {}
+    for payment, result in _list_payment_results(history, rows):
+        if first_results.setdefault(payment, result) != result:
+            name, first, second = (
+                format_value(history.values.value(code)) for code in (payment, first_results[payment], result)
+            )
+            return f"if {first} and {second} are receipts, {name} was paid twice"
+    return ""
+
+
+def _list_payment_results(history: History, rows: Codes) -> Iterator[tuple[int, int]]:
+    """Yield the codes of the payment and of the result for each call."""
+    for argument, result in zip(history.argument[rows].tolist(), history.result[rows].tolist(), strict=True):
+        payment, *_ = history.values.item_codes(argument) if COMPOUND <= argument < ATOM else (argument,)
+        yield payment, result

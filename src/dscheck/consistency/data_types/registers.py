@@ -1,0 +1,74 @@
+"""How registers and key-value stores are checked."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+from dscheck.consistency.interpretation.delete_results import interpret_deletes
+from dscheck.consistency.linearizability import prelude
+from dscheck.consistency.linearizability.near_linear import registers
+from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.histories.history import History
+from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.key_value import KeyValue
+from dscheck.specifications.register import CasRegister, Register
+from dscheck.specifications.specification import Specification
+
+
+class RegisterType(DataType):
+    specification: type[Specification] = Register
+    is_register = True
+    returns_written_values = True
+    minimal_test = MinimalTest.READ_AFTER_WRITE
+    near_linear = EngineAlgorithm(registers.REGISTER)
+    supports_unknown_initial = True
+
+    def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
+        return prelude.find_for_registers(history, specification)
+
+
+class CasRegisterType(RegisterType):
+    specification = CasRegister
+    near_linear = EngineAlgorithm(registers.CAS_REGISTER)
+
+
+class _KeyValueAlgorithm(EngineAlgorithm):
+    """A get that returns "" may mean that the key is absent."""
+
+    def applies_to(self, history: History, specification: Specification) -> bool:
+        return _is_empty_string_absent(history)
+
+    def select_results(self, history: History) -> Codes:
+        return _replace_empty_strings(history)
+
+
+class KeyValueType(RegisterType):
+    specification = KeyValue
+    minimal_test = MinimalTest.ANY_RESULT
+    near_linear = _KeyValueAlgorithm(registers.KEY_VALUE)
+
+    def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
+        return interpret_deletes(history)
+
+
+def _replace_empty_strings(history: History) -> Codes:
+    """Return the results of a key-value store with nil for each get of "", which also means "absent"."""
+    empty = history.values.find("")
+    if empty is None or "get" not in history.functions:
+        return history.result
+    is_get = history.function == history.functions.index("get")
+    return np.where(is_get & (history.result == empty), NIL, history.result)
+
+
+def _is_empty_string_absent(history: History) -> bool:
+    """Whether every get that returned "" certainly found no value, because "" was never stored."""
+    empty = history.values.find("")
+    if empty is None or "get" not in history.functions:
+        return True
+    is_get = history.function == history.functions.index("get")
+    if not (is_get & (history.result == empty)).any():
+        return True
+    if "cas" in history.functions:  # it may store "" too
+        return False
+    return history.metadata.initial is None and not (~is_get & (history.argument == empty)).any()

@@ -1,0 +1,62 @@
+"""The data types whose checks differ from the defaults."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from dscheck.consistency.data_types import (
+    bank,
+    counter,
+    ids,
+    log,
+    mutex,
+    payments,
+    queues,
+    registers,
+    sets,
+    transactions,
+    versioned_kv,
+)
+from dscheck.consistency.data_types.data_type import DataType
+from dscheck.specifications.specification import Specification
+
+DATA_TYPES: Final[dict[str, DataType]] = {
+    "register": registers.RegisterType(),
+    "cas-register": registers.CasRegisterType(),
+    "kv": registers.KeyValueType(),
+    "counter": counter.CounterType(),
+    "set": sets.SetType(),
+    "queue": queues.FifoQueueType(),
+    "unordered-queue": queues.UnorderedQueueType(),
+    "total-queue": queues.TotalQueueType(),
+    "priority-queue": queues.PriorityQueueType(),
+    "stack": queues.StackType(),
+    "log": log.LogType(),
+    "mutex": mutex.MutexType(),
+    "bank": bank.BankType(),
+    "payments": payments.PaymentsType(),
+    "unique-ids": ids.UniqueIdsType(),
+    "sequence": ids.SequenceType(),
+    "versioned-kv": versioned_kv.VersionedKeyValueType(),
+    "list-append": transactions.TransactionsType(),
+    "rw-register": transactions.TransactionsType(),
+}
+"""By name, in the order in which messages list them."""
+_DEFAULT: Final = DataType()
+
+
+def get_data_type(name: str) -> DataType:
+    """Return the data type with this name, or the defaults."""
+    return DATA_TYPES.get(name, _DEFAULT)
+
+
+def get_exact_type(specification: Specification) -> DataType:
+    """Return the data type of this very class. A subclass may change `step`, so it gets the defaults."""
+    data_type = get_data_type(specification.name)
+    return data_type if type(specification) is data_type.specification else _DEFAULT
+
+
+def list_data_types(condition: Callable[[DataType], bool]) -> list[str]:
+    """Return the names of the data types that meet a condition."""
+    return [name for name, data_type in DATA_TYPES.items() if condition(data_type)]

@@ -1,0 +1,57 @@
+"""How a set is checked. The checker of its session levels is `sessions.sets`."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+import numpy as np
+
+from dscheck.common.account import Doubt
+from dscheck.common.limits import Limits
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest, UncheckedResults
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.linearizability import prelude
+from dscheck.consistency.linearizability.near_linear import sets_and_locks
+from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.consistency.replication import check as replication
+from dscheck.histories.history import FAIL, History
+from dscheck.histories.values import Codes
+from dscheck.specifications.sets import Set
+from dscheck.specifications.specification import Specification
+
+
+class SetType(DataType):
+    specification = Set
+    guarantees = ("convergent", "lossless", "prefix-closed")
+    minimal_test = MinimalTest.READ_AFTER_WRITE
+    near_linear = EngineAlgorithm(sets_and_locks.SET)
+    supports_unknown_initial = True
+
+    def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
+        return replication.check_sets(history, levels)
+
+    def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
+        return prelude.find_for_sets(history, specification)
+
+    def explain_unchecked(self, history: History, function: str, rows: Codes) -> UncheckedResults:
+        if not _changes_too_often(history, function, rows):
+            return UncheckedResults()
+        reason = f"if 1 means that the set changed, as for Redis, one {function} too many returned it"
+        remedy = "record true and false for that, or null if they only acknowledge the call"
+        return UncheckedResults(doubt=Doubt(reason, remedy))
+
+
+def _changes_too_often(history: History, function: str, rows: Codes) -> bool:
+    """Whether results are 0 and 1, and an element has more 1s than the opposite calls on it allow."""
+    if not np.isin(history.result[rows], (0, 1)).all():
+        return False
+
+    def count_elements(chosen: Codes) -> Counter[tuple[int, int]]:
+        return Counter(zip(history.key[chosen].tolist(), history.argument[chosen].tolist(), strict=True))
+
+    undone = np.flatnonzero(
+        history.calls("add", "remove") & ~history.calls(function) & (history.outcome != FAIL)
+    )
+    surplus = count_elements(rows[history.result[rows] == 1]) - count_elements(undone)
+    return max(surplus.values(), default=0) > 1

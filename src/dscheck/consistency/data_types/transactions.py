@@ -1,0 +1,9 @@
+"""How transactions on lists and registers are checked. Their checkers are those of the isolation levels."""
+
+from __future__ import annotations
+
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+
+
+class TransactionsType(DataType):
+    minimal_test = MinimalTest.READ_AFTER_WRITE

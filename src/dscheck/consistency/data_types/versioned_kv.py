@@ -1,0 +1,44 @@
+"""How a store with versions, expiry and watches is checked. Its checker is in the engine."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from dscheck.common.limits import Budget
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.data_type import DataType
+from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.linearizability import positions
+from dscheck.consistency.versioned_kv import check as versioned_kv
+from dscheck.histories.history import History
+from dscheck.specifications.specification import Specification
+from dscheck.specifications.versioned_kv import VersionedKeyValue
+
+
+class VersionedKeyValueType(DataType):
+    specification = VersionedKeyValue
+    supports_unknown_initial = True
+
+    def check_order(
+        self,
+        history: History,
+        specification: Specification,
+        level: str,
+        budget: Budget,
+        *,
+        is_initial_unknown: bool,
+    ) -> LevelResult | None:
+        assert isinstance(specification, VersionedKeyValue)
+        if level == "linearizable":
+            return versioned_kv.check(history, specification, budget, is_initial_unknown=is_initial_unknown)
+        # Try linearizability first: its checker is much faster than the search, and accepts every call.
+        if is_initial_unknown or not history.ordered_in_time:
+            return None
+        pairs = positions.find_back_to_back(history)
+        if pairs is not None and pairs.overlapping:  # so real-time order does not include program order
+            return None
+        result = versioned_kv.check(history, specification, budget, is_initial_unknown=False)
+        if result.verdict is Verdict.VIOLATED:
+            return None
+        implied_by = result.level if result.verdict is Verdict.HOLDS else None
+        return replace(result, level=level, implied_by=implied_by)
