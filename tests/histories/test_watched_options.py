@@ -6,7 +6,6 @@ import json
 import queue
 import random
 import threading
-from contextlib import nullcontext
 
 import pytest
 from hypothesis import settings
@@ -237,7 +236,7 @@ def test_a_number_that_may_be_an_amount_is_a_doubt(options, verdict, tmp_path):
     result = verify(recorder.history)
     assert str(result.verdict) == verdict
     assert f"option {next(iter(options))}" in str(result)
-    with pytest.raises(DscheckError, match="option copies") if "copies" in options else nullcontext():
+    with pytest.raises(DscheckError, match="option copies" if "copies" in options else "lose the options"):
         write(recorder.history, tmp_path / "run.edn")
 
 

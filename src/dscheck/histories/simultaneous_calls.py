@@ -58,7 +58,8 @@ def doubt_moved_instants(history: History) -> History:
 
 
 def _mark_lasting(starts: Numbers, ends: Numbers) -> npt.NDArray[np.bool_]:
-    return (starts < ends) & (ends != NEVER)
+    lasts: npt.NDArray[np.bool_] = (starts < ends) & (ends != NEVER)
+    return lasts
 
 
 def _pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:

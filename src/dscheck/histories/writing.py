@@ -17,7 +17,9 @@ from dscheck.common.files import atomic_write
 from dscheck.histories.capture.options import without_options
 from dscheck.histories.capture.watched_calls import iter_watched
 from dscheck.histories.errors import HistoryError, WrongOption
+from dscheck.histories.formats.jepsen.maelstrom import with_workload
 from dscheck.histories.history import FAIL, NEVER, OK, READ, History, select_rows
+from dscheck.histories.lost_hints import list_lost_hints
 from dscheck.histories.not_found import is_named_like_a_read, with_raised_reading
 from dscheck.histories.reading import format_module, formats
 from dscheck.histories.values import COMPOUND
@@ -57,19 +59,18 @@ def write(
     name = choose_output_format(path, format)
     module = format_module(name)
     history = choose_reading(history, name)
+    lost_options: list[str] = []
     if history.watched is not None and name != "jsonl":
-        history = _without_watched_details(history)
+        history, lost_options = _without_watched_details(history)
     history = _with_advice_to_convert_again(history)
     try:
         with atomic_write(path) as temp:
             with _open_output(temp, binary=getattr(module, "BINARY", False)) as file:
                 module.write(history, file)
-            reread = module.read(temp)
+            reread = with_workload(module.read(temp), path)
             doubts = (doubt for doubt in history.account.doubts if doubt not in reread.account.doubts)
             lost = [*list_losses(history, reread), *(f"the caveat that {doubt.reason}" for doubt in doubts)]
-            lost += _list_lost_alternatives(history, reread)
-            if history.metadata.node_failures != reread.metadata.node_failures:
-                lost.append("the finding that a node failed")
+            lost += [*_list_lost_alternatives(history, reread), *lost_options]
             if lost and not lossy:
                 problem = f"{name} would lose {', '.join(lost)}"
                 raise HistoryError(problem, fix="allow it with {lossy=True}, or choose another format")
@@ -115,13 +116,17 @@ def _list_lost_alternatives(history: History, reread: History) -> list[str]:
     return [f"the means to rule out {cause}" for cause in dict.fromkeys(causes)]
 
 
-def _without_watched_details(history: History) -> History:
-    """Return the calls as the built-in data types take them. What that may hide becomes a doubt."""
+def _without_watched_details(history: History) -> tuple[History, list[str]]:
+    """Return the calls as the built-in data types take them, and what is lost by that.
+
+    An option that may hide a violation becomes a doubt. One that may explain a violation is a loss.
+    """
     reads = history.calls(*filter(is_named_like_a_read, history.functions))
     history = with_raised_reading(
         history, [row for row, call in iter_watched(history) if call.error and reads[row]]
     )
-    return without_options(history, starts_empty=history.hints.get("initial") is None)[0]
+    history, explaining = without_options(history, starts_empty=history.hints.get("initial") is None)
+    return history, ["the options of the watched calls"] if explaining else []
 
 
 def choose_output_format(path: Path, format: str | None) -> str:
@@ -164,16 +169,15 @@ def list_losses(before: History, after: History) -> list[str]:
         return [*lost, f"{abs(len(before) - len(after)):,} operations"]
     if before.ordered_in_time and not after.ordered_in_time:
         lost.append("the real-time order of the operations")
+    if after.ordered_in_time and not before.ordered_in_time:
+        lost.append("the caveat that the real-time order is unknown")
     timed = before.ordered_in_time and after.ordered_in_time
     pair = _AlignedHistories(before, after, *_align_rows(before, after, timed=timed))
     if timed and not (_rank_events(before) == _rank_events(after)).all():
         lost.append("the order of the events")
     lost += pair.diff_columns()
     lost += pair.diff_transactions()
-    if any(before.hints.get(name) != after.hints.get(name) for name in ("initial", "partial")):
-        lost.append("the initial values of the registers")
-    if before.metadata.datatype == "versioned-kv" != after.metadata.datatype:
-        lost.append("the data type and its options")
+    lost += dict.fromkeys(list_lost_hints(before, after))
     if before.events and not after.events:
         lost.append("the faults")
     return lost
@@ -281,6 +285,12 @@ class _AlignedHistories:
         ):
             if not all(self._has_same_numbers(name) for name in columns):
                 yield description
+        final, final_after = self._get_marks("final")
+        if (final != final_after).any():
+            yield "the marks of the final reads"
+        echoed, echoed_after = self._get_marks("echoed")
+        if (echoed & ~echoed_after).any():  # Jepsen's formats give an echo to each update without a result
+            yield "the results that repeat their arguments"
 
     def diff_transactions(self) -> Iterator[str]:
         """Yield the differences inside transactions, ignoring the reads of those that are not OK."""
@@ -295,6 +305,11 @@ class _AlignedHistories:
 
     def _sides(self) -> tuple[tuple[History, npt.NDArray[np.int64]], ...]:
         return (self.before, self.rows), (self.after, self.rows_after)
+
+    def _get_marks(self, name: str) -> Iterator[npt.NDArray[np.bool_]]:
+        for history, rows in self._sides():
+            marks = getattr(history, name)
+            yield np.zeros(len(rows), np.bool_) if marks is None else marks[rows]
 
     def _has_same_values(self, name: str, mask: npt.NDArray[np.bool_] | bool = True) -> bool:
         first = getattr(self.before, name)[self.rows]

@@ -38,8 +38,8 @@ class _Span:
     """The earliest and the latest of some times, and the first one as it was written."""
 
     example: Any
-    earliest: Time
-    latest: Time
+    earliest: float
+    latest: float
 
 
 class TimeZones:
@@ -58,11 +58,11 @@ class TimeZones:
             return time - self._offset if offset is None else time
         has_zone = offset is not None
         if (span := self._spans.get(has_zone)) is None:
-            self._spans[has_zone] = _Span(value, time, time)
+            self._spans[has_zone] = _Span(value, float(time), float(time))
         elif time > span.latest:
-            span.latest = time
+            span.latest = float(time)
         elif time < span.earliest:
-            span.earliest = time
+            span.earliest = float(time)
         if offset and not self._has_local_offset:
             self._has_local_offset, self._spans[True].example = True, value
         return time

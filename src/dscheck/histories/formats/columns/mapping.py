@@ -109,6 +109,7 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
     ),
     "commit_stamp": ("commitstamp", "cts", "committs"),
     "final": (),
+    "echoed": (),
     **dict.fromkeys(STORE_ROLES, ()),
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""

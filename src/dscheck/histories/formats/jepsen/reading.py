@@ -22,14 +22,24 @@ from dscheck.histories.formats.engine_columns import (
     extract_values,
     parse_files,
 )
+from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.jepsen.draining import DRAIN, expand_drains
 from dscheck.histories.history import ALL, APPEND, OK, READ, SCAN, WRITE, History
-from dscheck.histories.sources.locations import find_common_folder, unpack_errors, unpack_lines
+from dscheck.histories.sources.locations import (
+    find_common_folder,
+    get_line_offset,
+    unpack_errors,
+    unpack_lines,
+)
 
 
-def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str) -> History:
-    """Read a Jepsen history. `shape` selects the engine's parser: json, edn or log."""
-    columns = parse(path, shape, jepsen=True)
+def read_jepsen(path: Path, shape: str, parse: Parse, *, format: str, parts: Sequence[Path] = ()) -> History:
+    """Read a Jepsen history. `shape` selects the engine's parser: json, edn or log.
+
+    Args:
+        parts: the files that `parse` reads, if there are several.
+    """
+    columns = _with_final_marks(parse(path, shape, jepsen=True), path, parts)
     values = extract_values(columns)
     history = build_history(
         columns,
@@ -59,7 +69,7 @@ def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> Hist
     with unpack_errors(paths):
         try:
             history = read_jepsen(
-                find_common_folder(paths), shape, partial(parse_files, paths), format=format
+                find_common_folder(paths), shape, partial(parse_files, paths), format=format, parts=paths
             )
         except HistoryError as error:
             if "it has no times" in error.problem:
@@ -69,6 +79,21 @@ def read_jepsen_files(paths: Sequence[Path], shape: str, *, format: str) -> Hist
                 error.fix = "list the parts of one history in order, and check separate runs one at a time"
             raise
     return unpack_lines(with_account(history, guesses=[Guess("clock", "the same in all files")]), paths)
+
+
+def _with_final_marks(columns: Columns, path: Path, parts: Sequence[Path]) -> Columns:
+    """Add the lines of the marked reads, whose fields the engine skips."""
+    unused, *counts = columns["skipped"]
+    if not final_marks.FIELDS.keys() <= set(unused):
+        return columns
+    offsets = {part: get_line_offset(number) for number, part in enumerate(parts)} or {path: 0}
+    lines = [
+        offset + line for file, offset in offsets.items() for line in final_marks.find_marked_lines(file)
+    ]
+    if not lines and not columns["drained"]:  # out of core, only the beginning of the file is searched
+        return columns
+    unused = [name for name in unused if name not in final_marks.FIELDS]
+    return {**columns, "final_lines": np.array(lines, np.int64).data, "skipped": (unused, *counts)}
 
 
 def _normalise_full_scans(history: History) -> History:

@@ -10,6 +10,7 @@ import numpy as np
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.faults import get_stop_action
 from dscheck.histories.formats.function_table import FUNCTION_TABLE
+from dscheck.histories.formats.jepsen import final_marks
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import ADD, INFO, MICRO_KINDS, OK, READ, SCAN, Event, History
 from dscheck.histories.not_found import ERROR, mark_not_found
@@ -37,7 +38,8 @@ def iter_jepsen_operations(history: History, encode: Encode, keyword: Encode) ->
         for fields in entries:
             if time is not None:
                 fields["time"] = str(time)
-            yield fields | {"index": str(index)}
+            is_marked = phase == INVOKE and history.final is not None and history.final[row]
+            yield fields | {"index": str(index)} | (final_marks.FIELDS if is_marked else {})
             index += 1
 
 

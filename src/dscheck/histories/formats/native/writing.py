@@ -8,11 +8,13 @@ from dataclasses import replace
 from typing import IO, Any, Final
 
 import numpy as np
+import numpy.typing as npt
 
 from dscheck.common.stored import HISTORY
 from dscheck.histories.building import positions
 from dscheck.histories.capture.watched_calls import FIELD
 from dscheck.histories.formats.encoding import format_json, to_json
+from dscheck.histories.formats.function_table import FUNCTION_TABLE
 from dscheck.histories.formats.log_entries import BEGIN, END, INVOKE, iter_log_entries
 from dscheck.histories.history import INFO, MICRO_KINDS, NEVER, OK, OUTCOMES, Event, History
 from dscheck.histories.not_found import ERROR, RAISED, mark_not_found, without_not_found
@@ -29,10 +31,24 @@ _TRANSIENT_HINT: Final = "warnings"
 
 def write(history: History, file: IO[str]) -> None:
     """Write the history losslessly: reading it back gives the same columns."""
-    file.write(format_json(_build_header(history)) + "\n")
+    header = _build_header(history)
+    if history.echoed is not None:
+        recorded = replace(history, result=np.where(history.echoed, history.argument, history.result))
+        if np.array_equal(history.echoed, _mark_echoes(recorded)):
+            del header["exact"]  # so the reader clears these results again, and marks them
+            history = recorded
+    file.write(format_json(header) + "\n")
     lines = _iter_operation_lines(history) if _is_ordered_by_times(history) else _iter_event_lines(history)
     for line in lines:
         file.write(json.dumps(line, ensure_ascii=False, allow_nan=False) + "\n")
+
+
+def _mark_echoes(history: History) -> npt.NDArray[np.bool_]:
+    """Return a mask of the results that a reader clears, unless the file is exact."""
+    booleans = [history.values.code(False), history.values.code(True)]
+    echoes = history.calls(*FUNCTION_TABLE.echoing) & ~np.isin(history.result, [NIL, *booleans])
+    echoes &= history.result == history.argument
+    return echoes
 
 
 def _build_header(history: History) -> dict[str, Any]:

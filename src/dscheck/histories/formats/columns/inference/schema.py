@@ -38,7 +38,7 @@ from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
 
 _INTERVAL_ROLES: Final = ("invoked", "returned", "duration")
-_COMMON_ROLES: Final = {*OPERATION_ROLES, "outcome", "error", "ttl", "final"}
+_COMMON_ROLES: Final = {*OPERATION_ROLES, "outcome", "error", "ttl", "final", "echoed"}
 _OWN_ROLES: Final = {
     RowKind.OPERATION: {"micro", "begin_stamp", "commit_stamp"},
     RowKind.EVENT: {"event", "time", "call"},
@@ -118,6 +118,8 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
     for infer in (with_event_column, with_outcome_column, with_call_ids, with_transaction_ids):
         with questions.collect():
             table = infer(table)
+    if table.is_written_by_dscheck and "echoed" in table.roles.headers and not table.has("echoed"):
+        table = table.with_role("echoed", list(table.roles.headers).index("echoed"))
     if "final" in table.named:
         return table
     for index in table.roles.find_unused(table.roles.columns):

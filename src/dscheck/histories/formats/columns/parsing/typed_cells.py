@@ -49,6 +49,7 @@ class Cells:
     """The list of each row's micro-operations."""
     stamps: Mapping[str, Times]
     final: Mask | None
+    echoed: Mask | None
 
 
 def parse_cells(schema: Schema) -> Cells:
@@ -61,7 +62,7 @@ def parse_cells(schema: Schema) -> Cells:
     is_message = found_nothing & table.calls.mark(lambda function: function.deletes_key)
     is_argument = (table.calls.mark_value_arguments() | (schema.kind is RowKind.STEP)) & ~is_message
     owner = next(filter(table.has, ("process", "call", "transaction")), None)
-    steps, final = table.fields.get("micro"), table.fields.get("final")
+    steps = table.fields.get("micro")
     return Cells(
         lines=np.asarray(table.lines, np.int64),
         values=values,
@@ -76,8 +77,14 @@ def parse_cells(schema: Schema) -> Cells:
         evidence=gather_evidence(table, schema.statuses, schema.unused),
         steps=steps.parse(partial(_parse_steps, values, table.is_exact)) if steps else None,
         stamps=parse_stamps(table.fields),
-        final=final.with_cells(final.words).parse(_parse_boolean, np.bool_) if final else None,
+        final=_parse_marks(table, "final"),
+        echoed=_parse_marks(table, "echoed"),
     )
+
+
+def _parse_marks(table: Table, role: str) -> Mask | None:
+    field = table.fields.get(role)
+    return field.with_cells(field.words).parse(_parse_boolean, np.bool_) if field else None
 
 
 def _mark_own(table: Table, role: str) -> Mask:

@@ -40,6 +40,8 @@ _ROLES: Final = (
     "micro",
     "begin_stamp",
     "commit_stamp",
+    "final",
+    "echoed",
 )
 """The columns that `write` may use."""
 
@@ -83,7 +85,7 @@ def write(history: History, file: IO[str]) -> None:
 def _format_rows(history: History) -> Iterator[list[str]]:
     """Yield the cells of each row. Times are positions if only the order is known, and empty if it is not."""
     starts, ends = _choose_times(history)
-    stamps = (history.begin_stamp, history.commit_stamp)
+    stamps, marks = (history.begin_stamp, history.commit_stamp), (history.final, history.echoed)
     for row in range(len(history)):
         operation = history.operation(row)
         fields = (operation.process, operation.function, operation.key, operation.argument, operation.result)
@@ -101,6 +103,7 @@ def _format_rows(history: History) -> Iterator[list[str]]:
             end,
             micro_cell,
             *("" if column is None else str(column[row]) for column in stamps),
+            *("true" if column is not None and column[row] else "" for column in marks),
         ]
 
 

@@ -123,7 +123,11 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
     rows = operations.rows[order]
     is_transaction = schema.table.has("transaction")
     stamps = {role: times[rows] for role, times in cells.stamps.items()}
-    final = None if cells.final is None else np.isin(rows, operations.owners[cells.final])
+
+    def mark(marked: Mask | None) -> Mask | None:
+        mask = None if marked is None else np.isin(rows, operations.owners[marked])
+        return mask if mask is not None and mask.any() else None
+
     history = History(
         process=rows.copy() if cells.process is None else cells.process[rows],
         function=names.codes[order].astype(np.uint16),
@@ -144,7 +148,8 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
         commit_stamp=stamps.get("commit_stamp"),
         name=schema.table.name,
         format=schema.table.format,
-        final=final if final is not None and final.any() else None,
+        final=mark(cells.final),
+        echoed=mark(cells.echoed),
     )
     return history, rows
 

@@ -1,0 +1,72 @@
+"""The hints that a verdict depends on, and that a converted history no longer has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from dscheck.histories.formats.encoding import to_json
+from dscheck.histories.history import NODE_FAILURES, History
+from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
+
+_DESCRIPTIONS: Final = {
+    "initial": "the initial values of the registers",
+    "partial": "the caveat that some writers are missing",
+    "incomplete": "the caveat that the recording ended early",
+    "looks_like": "the caveat that the times may not be nanoseconds",
+    "maelstrom": "the workload of Maelstrom",
+    "whole_final_polls": "the declaration that the final polls are complete",
+    "values_as_arguments": "the choice whether a value is an argument or a result",
+    NODE_FAILURES: "the finding that a node failed",
+    **dict.fromkeys(("container", "items", "missing"), "the description of the watched container"),
+    **dict.fromkeys(
+        (
+            "order",
+            "total",
+            "negative_balances",
+            "capacity",
+            "rate",
+            "permits",
+            "versions",
+            "tolerance",
+            "late",
+        ),
+        "the data type and its options",
+    ),
+}
+_FLAGS: Final = ("partial", "incomplete", "whole_final_polls", "negative_balances", NODE_FAILURES)
+"""Hints whose false or empty value means the same as their absence."""
+_SHOWN_BY_STEPS: Final = ("list-append", "rw-register", "multi-register", "set", "mixed-objects")
+_SHOWN_BY_VALUES: Final = {"cas-register": "register", "set": "counter", "lock": "mutex"}
+"""For a data type, another one with its functions that is recognised by its values."""
+
+
+def list_lost_hints(before: History, after: History) -> Iterator[str]:
+    """Describe the hints that differ, possibly with repeats."""
+    for name, description in _DESCRIPTIONS.items():
+        hint = _get_hint(before, name)
+        is_new_doubt = name == "looks_like" and hint is None
+        if hint != _get_hint(after, name) and not is_new_doubt:
+            yield description
+    declared, kept = (canonical(str(one.metadata.datatype or "")) for one in (before, after))
+    if declared in SPECIFICATIONS and declared != kept and not _is_evident(before, declared):
+        yield "the data type and its options"
+
+
+def _get_hint(history: History, name: str) -> Any:
+    hint = history.hints.get(name)
+    if name == "maelstrom" and isinstance(hint, dict):
+        return {option: value for option, value in hint.items() if option != "source"}
+    if name in _FLAGS and not hint:
+        return None
+    return to_json(hint)  # a list is read back as a tuple
+
+
+def _is_evident(history: History, datatype: str) -> bool:
+    """Return whether the operations show this data type, without a declaration."""
+    if history.micro is not None:
+        return datatype in _SHOWN_BY_STEPS
+    functions = set(history.functions)
+    fitting = (name for name in DETECTION_ORDER if functions <= set(SPECIFICATIONS[name].functions))
+    likeliest = next(fitting, "log")  # Jepsen's logs have further functions
+    return datatype in (likeliest, _SHOWN_BY_VALUES.get(likeliest))
