@@ -36,7 +36,6 @@ _REGISTER_WRITES: Final = list_names(
 )
 _REGISTER_FUNCTIONS = list_names(lambda one: one.is_lookup, synonyms=False) | _REGISTER_WRITES
 """The functions that leave a register holding only a written value."""
-"""The data types whose reads return written values."""
 
 
 def explain_stuck(
