@@ -169,11 +169,11 @@ def test_the_questions_are_printed_and_are_comments(tmp_path):
 
 def test_a_tied_field_that_the_draft_does_not_read_is_a_question_and_a_doubt(tmp_path):
     def with_condition(call):
-        condition = {"if_match": "*"} if call["verb"] == "put" else {}
+        condition = {"only_new": "*"} if call["verb"] == "put" else {}
         return as_json_line(call, time=date(call["start"]), took_us=call["took"], **condition)
 
     log, code, output = draft(tmp_path, lines(with_condition)(simulate(is_stale=False)))
-    assert "if_match" in output
+    assert "only_new" in output
     assert verify(log, mapping=code).exit_code == 3
 
 

@@ -1,6 +1,7 @@
 """Logs that invite a wrong guess. Their unedited draft gives the right verdict, or asks."""
 
 import json
+import re
 
 import pytest
 
@@ -168,3 +169,126 @@ def test_a_retry_among_events_is_a_question(tmp_path):
         events.append({"event": "request", "op": call["op"], "ts": call["start_ms"], **link})
         events.append({"event": "response", "value": call.get("value"), "ts": call["end_ms"], **link})
     assert asks(check(tmp_path, events), "share their request_id")
+
+
+@pytest.mark.parametrize("placeholder", ["MISS", -1])
+@pytest.mark.parametrize("is_first", [False, True])
+def test_a_result_that_may_stand_for_nothing_is_a_question(tmp_path, placeholder, is_first):
+    read = {"client": 0, "op": "get", "key": "a", "value": placeholder}
+    deletion = {"client": 0, "op": "delete", "key": "a"}
+    calls = [read, *list_calls()] if is_first else [*list_calls(), deletion, read]
+    assert asks(check(tmp_path, timed(calls)), "mean that nothing was found")
+
+
+def test_a_value_out_of_thin_air_is_a_violation_if_the_key_exists(tmp_path):
+    calls = [*list_calls(), {"client": 0, "op": "get", "key": "a", "value": "MISS"}]
+    assert check(tmp_path, timed(calls)).exit_code == 1
+
+
+@pytest.mark.parametrize(("op", "value"), [("set_if_newer", "v9"), ("get_stale", "v0"), ("delete_all", None)])
+def test_a_function_with_a_further_word_is_a_question(tmp_path, op, value):
+    calls = [*list_calls(), {"client": 0, "op": op, "key": "a", "value": value}]
+    assert asks(check(tmp_path, timed(calls)), f"Is {op!r} a plain")
+
+
+@pytest.mark.parametrize(
+    ("name", "question"), [("took", "In a smaller unit"), ("queued_s", "the duration of the whole operation")]
+)
+def test_a_duration_that_neither_its_name_nor_the_data_confirm_is_a_question(tmp_path, name, question):
+    """As seconds, the numbers make the stale read overlap the write before it."""
+    records = [
+        {**call, "start_ms": EPOCH_MS + 6_000 * number, name: 7 + number % 2}
+        for number, call in enumerate(list_calls(is_stale=True))
+    ]
+    assert asks(check(tmp_path, records), question)
+
+
+def parse_rows(header, rows):
+    names = ["op", "key", *header.split()]
+    return timed(
+        {"client": number % 2}
+        | {name: cell for name, cell in zip(names, row.split(","), strict=True) if cell}
+        for number, row in enumerate(rows)
+    )
+
+
+def list_replacements(status):
+    """Two clients replace the same version. The second one gets this status."""
+    second = "put,k,v3,9f2c,c07e,200" if status == 200 else f"put,k,v3,9f2c,,{status}"
+    return [
+        "put,k,v1,,9f2c,200",
+        'get,k,v1,,"9f2c",200',
+        "put,k,v2,9f2c,41ab,200",
+        "get,k,v2,,41ab,200",
+        second,
+    ]
+
+
+@pytest.mark.parametrize(("status", "exit_code"), [(412, 0), (200, 1)])
+def test_a_log_with_etags_is_a_versioned_store(tmp_path, status, exit_code):
+    result = check(tmp_path, parse_rows("value if_match etag status", list_replacements(status)))
+    assert (result.exit_code, "versioned-kv" in str(result)) == (exit_code, True)
+
+
+def test_a_refusal_of_the_right_version_is_a_violation(tmp_path):
+    rows = [*list_replacements(412), "put,k,v4,41ab,,412"]
+    assert check(tmp_path, parse_rows("value if_match etag status", rows)).exit_code == 1
+
+
+@pytest.mark.parametrize(("status", "exit_code"), [(412, 0), (200, 1)])
+def test_the_calls_and_returns_of_a_store_may_be_separate_records(tmp_path, status, exit_code):
+    events = []
+    for number, call in enumerate(parse_rows("value if_match etag status", list_replacements(status))):
+        is_put = call["op"] == "put"
+        request = ("op", "key", "if_match", *(["value"] if is_put else []))
+        reply = ("etag", "status", *([] if is_put else ["value"]))
+        for event, time, names in (("request", "start_ms", request), ("response", "end_ms", reply)):
+            fields = {name: call.get(name) for name in names}
+            events.append({"event": event, "id": number, "ts": call[time], **fields})
+    assert check(tmp_path, events).exit_code == exit_code
+
+
+def test_a_version_and_a_condition_with_unusual_names_are_drafted_as_questions(tmp_path):
+    result = check(tmp_path, parse_rows("value guard stamp status", list_replacements(200)))
+    assert asks(result, "Is guard the version that a write expects?")
+    code = (tmp_path / "draft.py").read_text()
+    for question in ("Is guard the version that a write expects?", "Is stamp the version of the entry"):
+        assert f"# To answer: {question}" in code
+    (tmp_path / "answered.py").write_text(re.sub(r"unanswered=\[.*?\],", "", code, flags=re.DOTALL))
+    assert verify(tmp_path / "service.jsonl", mapping=tmp_path / "answered.py").exit_code == 1
+
+
+@pytest.mark.parametrize(
+    ("header", "rows", "question"),
+    [
+        (
+            "value if_match etag status",
+            "put,k,1,,a,ok put,k,2,a,b,ok get,k,2,,b,ok",
+            "What shows that a write",
+        ),
+        ("value version at", "put,k,a,1, put,k,b,2, get,k,b,2, get,k,a,1,1", "What is at?"),
+        ("value version", "put,k,a,0 get,k,a,1 put,k,b,1 get,k,b,2", "Is version the version of the entry"),
+        ("value revision", "put,k,a,5 get,k,a,5 put,j,b,3 get,j,b,3", "Does each key have its own revision?"),
+        ("value ttl", "put,k,a,1 get,k,a,", "Is ttl in seconds?"),
+        ("value ex reply", "set,k,a,9,1 get,k,,,a set,k,b,9,0 get,k,,,a", "What does reply mean"),
+    ],
+)
+def test_an_uncertain_role_in_a_store_is_a_question(tmp_path, header, rows, question):
+    assert asks(check(tmp_path, parse_rows(header, rows.split())), question)
+
+
+@pytest.mark.parametrize(("ttl", "found", "exit_code"), [(5, "", 0), (900, "a", 0), (900, "", 1)])
+def test_a_key_may_be_gone_only_after_its_time_to_live(tmp_path, ttl, found, exit_code):
+    rows = ["put,j,b,", "get,j,b,", f"put,k,a,{ttl}", f"get,k,{found},"]
+    assert check(tmp_path, parse_rows("value ttl_ms", rows)).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("status", "exit_code"), [(200, 0), (404, 1)])
+def test_head_beside_get_reads_whether_the_key_exists(tmp_path, status, exit_code):
+    rows = ["HEAD,k,,404", "PUT,k,a,200", "GET,k,a,200", f"HEAD,k,,{status}"]
+    assert check(tmp_path, parse_rows("value status", rows)).exit_code == exit_code
+
+
+def test_the_version_of_the_program_is_no_version_of_a_key(tmp_path):
+    result = check(tmp_path, timed({**call, "version": "2.1"} for call in list_calls()))
+    assert (result.exit_code, "versioned-kv" in str(result)) == (0, False)

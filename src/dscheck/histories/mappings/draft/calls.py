@@ -7,10 +7,12 @@ from collections import Counter
 from typing import Any, Final
 
 from dscheck.histories.formats.columns.inference.row_kinds import CALLS, RETURNS
+from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.mapping import list_words
-from dscheck.histories.formats.columns.status.meanings import lookup_status
+from dscheck.histories.formats.columns.status.meanings import Status, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
+from dscheck.histories.mappings.draft.stores import name_commands
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import (
@@ -50,7 +52,10 @@ def guess_calls(guesses: Guesses) -> None:
     steps = guesses.assign("micro", _score_steps)
     function = None if steps else guesses.assign("function", _score_function)
     if function is not None:
-        _name_functions(guesses, function)
+        if guesses.store:
+            name_commands(guesses, guesses.store)
+        else:
+            _name_functions(guesses, function)
         guesses.calls = [row for row in rows if function.texts[row] in guesses.function_names]
     elif steps is not None:
         guesses.calls = [row for row in rows if steps.texts[row]]
@@ -82,17 +87,22 @@ def _is_step(step: Any) -> bool:
 
 def _find_function(text: str) -> str:
     """Return the function that a text names, as in `get`, `kv.Get` or `GetItem`; "" if it names none."""
+    return _split_function(text)[0]
+
+
+def _split_function(text: str) -> tuple[str, list[str]]:
+    """Return the function that a text names, and its other words."""
     words = list_words(text[-80:])
     if len(words) in (1, 2) and words[-1] in ("id", "ids") and words != ["id"]:  # as in `new_id`
-        return "generate"
+        return "generate", []
     for size in (3, 2, 1):  # prefer the longest phrase, and then the last one
         for start in reversed(range(len(words) - size + 1)):
             phrase = "_".join(words[start : start + size])
             name = _COMMANDS.get(phrase, phrase)
             is_stray_letter = len(name) == 1 and len(text) > 1
             if not is_stray_letter and (possible_meanings(name) or name in _TRANSACTION_MARKERS):
-                return name
-    return ""
+                return name, words[:start] + words[start + size :]
+    return "", []
 
 
 def _score_function(field: Field) -> tuple[float, ...]:
@@ -138,6 +148,26 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     guesses.meanings = meanings(names.values())
 
 
+def check_variants(guesses: Guesses) -> None:
+    """Ask about a function of a store with a word that the others lack, as `set_if_newer` beside `get`."""
+    field = guesses.roles.get("function")
+    if field is None or not any(one.overwrites for one in guesses.meanings.values()):
+        return
+    commands = guesses.store.commands if guesses.store else {}
+    conditions = [guesses.condition.field] if guesses.condition else []
+    texts = dict.fromkeys(field.at(guesses.calls))
+    for text in texts:
+        rows = [row for row in guesses.calls if field.texts[row] == text]
+        is_explained = any(one.share_filled(rows) == 1 for one in conditions) or (
+            text in commands and simplify(text).endswith(commands[text])
+        )
+        others = {word for other in texts if other != text for word in list_words(other)}
+        if others and not is_explained and not others.issuperset(_split_function(text)[1]):
+            guesses.unanswered.append(
+                f"Is {text[:60]!r} a plain {guesses.function_names[text]}? If not, change it in FUNCTIONS."
+            )
+
+
 def _fit_to_store(names: set[str]) -> dict[str, str]:
     """Rename functions such as `get` and `insert`, which no one data type has, to those of a store."""
     if fit_one_type(names):
@@ -161,6 +191,7 @@ def _guess_events(guesses: Guesses) -> None:
         question = f"Does {event.name} distinguish invocations from returns? No field pairs them."
         has_two_calls = not set(guesses.return_words).isdisjoint(event.at(guesses.calls))
         guesses.add_question(question, is_evident=not has_two_calls)
+        guesses.call_words, guesses.return_words = [], []
         return
     guesses.roles["event"] = event
     guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
@@ -176,7 +207,8 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
     """Return the texts that mark an invocation, and those that mark a return."""
     calls, returns = [], []
     texts, own = dict.fromkeys(filter(None, field.texts)), set(field.at(guesses.calls))
-    if len(texts) == 2 and len(own) == 1 and field.texts.count(*own) == len(guesses.calls):
+    marks_calls = len(own) == 1 and field.texts.count(*own) == len(guesses.calls)
+    if len(texts) == 2 and marks_calls and not any(lookup_status(text.lower()) is Status.OK for text in own):
         return [*own], [*(texts.keys() - own)]  # only invocations have a function
     for text in texts:
         words = set(list_words(_ARROWS.get(text, text))) - set(guesses.meanings)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.mappings.draft.calls import guess_calls
+from dscheck.histories.mappings.draft.calls import check_variants, guess_calls
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.keys import guess_key, is_crossed_by_values
@@ -16,6 +16,7 @@ from dscheck.histories.mappings.draft.queues import check_queue_order, check_sta
 from dscheck.histories.mappings.draft.records import check_other_records, check_repeated_calls
 from dscheck.histories.mappings.draft.results import check_results
 from dscheck.histories.mappings.draft.sample import Field, determines, take_sample
+from dscheck.histories.mappings.draft.stores import explain_store, find_store
 from dscheck.histories.mappings.draft.values import guess_condition, guess_values, split_argument_lists
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
 from dscheck.histories.mappings.reading import read_mapped
@@ -30,7 +31,17 @@ class Draft(NamedTuple):
 
 def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
-    guesses = Guesses(take_sample(paths, options._replace(for_history=True)))
+    sample = take_sample(paths, options._replace(for_history=True))
+    guesses = _make_guesses(Guesses(sample))
+    if store := find_store(guesses):  # again, so that a time to live is no duration, and a version no value
+        guesses = _make_guesses(Guesses(sample, store))
+    code, unread = write_code(guesses)
+    doubts = [one for one in _try_code(code, sample.values) if "unanswered=" not in one]
+    questions = [*guesses.unanswered, *guesses.questions, *doubts]
+    return Draft(write_comments(questions, unread) + code, questions)
+
+
+def _make_guesses(guesses: Guesses) -> Guesses:
     # The order matters: each step chooses among the fields that the earlier ones left free.
     guess_calls(guesses)
     split_argument_lists(guesses)
@@ -43,14 +54,13 @@ def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
     check_stack_order(guesses)
     check_results(guesses)
     guess_condition(guesses)
+    check_variants(guesses)
     explain_outcome(guesses)
     check_other_records(guesses)
     check_repeated_calls(guesses)
+    explain_store(guesses)
     _guess_copies(guesses)
-    code, unread = write_code(guesses)
-    doubts = [one for one in _try_code(code, guesses.sample.values) if "unanswered=" not in one]
-    questions = [*guesses.unanswered, *guesses.questions, *doubts]
-    return Draft(write_comments(questions, unread) + code, questions)
+    return guesses
 
 
 def _try_code(code: str, values: Sequence[Any]) -> list[str]:

@@ -42,6 +42,34 @@ class Messages(NamedTuple):
     value: str
 
 
+class Statement(NamedTuple):
+    """Code that puts a field of a store's log into the argument or the result."""
+
+    field: Field
+    functions: tuple[str, ...]
+    code: str
+    """It uses the variable `cell`. Without code, the user has to fill the line."""
+    question: str
+    """Empty if the role of the field is certain."""
+
+
+@dataclass
+class Store:
+    """What the log of a `versioned-kv` has beyond keys and values."""
+
+    commands: dict[str, str]
+    """The command, such as `setnx`, of each text of the function's field."""
+    fields: dict[str, Field]
+    """By their roles in a table."""
+    statements: list[Statement] = field(default_factory=list)
+    creating: list[str] = field(default_factory=list)
+    """The texts of the commands that write only if the key is absent."""
+    ttl_seconds: float = 1
+    """The unit of the time to live."""
+    options: dict[str, Any] = field(default_factory=lambda: {"datatype": "versioned-kv"})
+    """For `@mapping`."""
+
+
 def choose_field(fields: Iterable[Field], score: Callable[[Field], Any]) -> Field | None:
     """Return the field with the highest score, and of several the least deeply nested one.
 
@@ -57,6 +85,7 @@ class Guesses:
     """The meaning of a sample's fields, as far as it has been guessed."""
 
     sample: Sample
+    store: Store | None = None
     roles: dict[str, Field] = field(default_factory=dict)
     """The fields of the function, the event, and the keywords of `Op`, `Invoke` and `Return`."""
     function_names: dict[str, str] = field(default_factory=dict)
@@ -71,6 +100,8 @@ class Guesses:
     """For each operation, the record with its function and argument."""
     returns: list[int] = field(default_factory=list)
     """For each operation, the record with its result: the same one, unless the records are events."""
+    intervals: list[tuple[float, float]] = field(default_factory=list)
+    """For each operation, its start and its end; without times, the positions of its records."""
     units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Source] = field(default_factory=dict)
     """The source of each function's argument."""
@@ -127,6 +158,8 @@ class Guesses:
     def list_free(self) -> list[Field]:
         """Return the fields that have no meaning yet."""
         taken = [*self.roles.values(), *self.iter_value_fields()]
+        if self.store:
+            taken += self.store.fields.values()
         if self.condition:
             taken += filter(None, (self.condition.field, self.condition.result))
         return [one for one in self.sample.fields if not one.is_split and not any(map(one.overlaps, taken))]

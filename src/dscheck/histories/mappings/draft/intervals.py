@@ -33,8 +33,10 @@ from dscheck.histories.mappings.draft.series import (
     share_rising,
 )
 
-Groups = dict[Field, npt.NDArray[np.intp]]
-"""For each field that may name the clients, a number for the client of each operation."""
+Clients = npt.NDArray[np.intp]
+"""A number for the client of each operation."""
+Groups = dict[Field, Clients]
+"""The clients by each field that may name them."""
 
 _CLIENT_WORDS: Final = split_words("client thread worker session conn connection vu goroutine owner tid")
 _ADDRESS_WORDS: Final = split_words("addr address ip remote peer pid user process")
@@ -93,6 +95,7 @@ class _Intervals(NamedTuple):
 def guess_times(guesses: Guesses) -> None:
     """Find the times of the operations or events, and then the process."""
     rows, free = guesses.calls, guesses.list_free()
+    guesses.intervals = list(zip(rows, guesses.returns, strict=True))
     clocks = [clock for field in free if (clock := parse_clock(field, rows))]
     clocks = [one for one in clocks if not any(one.field.is_part_of(other.field) for other in clocks)]
     if "event" in guesses.roles:
@@ -120,35 +123,56 @@ def guess_times(guesses: Guesses) -> None:
     else:
         guesses.roles |= {role: one.field for role, one in best.series.items()}
         guesses.units |= best.units
+        guesses.intervals = list(zip(best.starts.tolist(), best.ends.tolist(), strict=True))
         is_evident = _is_evident(best, groups, guesses)
         for question in _iter_questions(best):
             guesses.add_question(question, is_evident=is_evident)
-        _check_duration(guesses, best)
     _guess_process(guesses, groups, best)
-    process = guesses.roles.get("process")
+    if best is not None:
+        clients = groups.get(guesses.roles["process"]) if "process" in guesses.roles else None
+        _check_duration(guesses, best, clients)
+        _check_overlaps(guesses, best, clients)
+
+
+def _check_overlaps(guesses: Guesses, reading: _Intervals, clients: Clients | None) -> None:
     has_steps = "transaction" in guesses.roles  # which may all have the times of their transaction
-    if (
-        best
-        and process in groups
-        and not has_steps
-        and _share_overlapping(best, groups[process]) > _MOST_OVERLAP
-    ):
+    if clients is not None and not has_steps and _share_overlapping(reading, clients) > _MOST_OVERLAP:
         guesses.unanswered.append(
-            f"Are the times and their units right? Most calls overlap the next one of their {process.name}."
+            "Are the times and their units right? Most calls overlap the next one of their client."
         )
 
 
-def _check_duration(guesses: Guesses, reading: _Intervals) -> None:
-    """Ask whether a duration is a time: if the data allow that, and are too few to show it or contradict."""
+def _check_duration(guesses: Guesses, reading: _Intervals, clients: Clients | None) -> None:
+    """Ask about a number that may be a time, or whose name lacks what the data do not show either."""
     if (duration := reading.series.get("duration")) is None or not duration.is_numeric:
         return
     [(role, clock)] = [(role, one) for role, one in reading.series.items() if role != "duration"]
+    name, unit = duration.field.name, reading.units["duration_unit"]
     if may_be_time(duration, clock):
         other = "returned" if role == "invoked" else "invoked"
         guesses.unanswered.append(
-            f"Is {duration.field.name} a duration, or a time like {clock.field.name}? If it is a time, give "
-            f"it as {other}=."
+            f"Is {name} a duration, or a time like {clock.field.name}? If it is a time, give it as {other}=."
         )
+    elif _is_confirmed(reading, clients):
+        return
+    elif duration.has_only_unit:  # as has a timeout, or a wait in a queue
+        guesses.unanswered.append(f"Is {name} the duration of the whole operation?")
+    elif len(duration.units) > 1 and unit != "ns":
+        guesses.unanswered.append(f"Is {name} in {unit}? In a smaller unit it may show a violation.")
+
+
+def _is_confirmed(reading: _Intervals, clients: Clients | None) -> bool:
+    """Return whether the durations explain the order of the log, or fill the gap between a client's calls."""
+    times, others = reading.starts, reading.ends
+    if "returned" in reading.series:
+        times, others = others, times
+    if _is_sorted(others, reading.tolerance) and not _is_sorted(times, reading.tolerance):
+        return True
+    if clients is None or _share_overlapping(reading, clients) >= _MAX_OVERLAP:
+        return False
+    order = np.lexsort((reading.starts, clients))
+    gaps = (reading.starts[order[1:]] - reading.ends[order[:-1]])[np.diff(clients[order]) == 0]
+    return bool((gaps < reading.median_duration).any())
 
 
 def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Iterator[_Intervals]:
@@ -240,7 +264,11 @@ def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
 
 def _is_sorted_by_end(reading: _Intervals) -> bool:
     """Return whether the operations are in the order of completion, or in the reverse of it."""
-    return any(share_rising(ends, reading.tolerance) == 1 for ends in (reading.ends, reading.ends[::-1]))
+    return _is_sorted(reading.ends, reading.tolerance)
+
+
+def _is_sorted(times: Numbers, tolerance: float) -> bool:
+    return any(share_rising(ordered, tolerance) == 1 for ordered in (times, times[::-1]))
 
 
 def _iter_questions(reading: _Intervals) -> Iterator[str]:
@@ -256,7 +284,7 @@ def _iter_questions(reading: _Intervals) -> Iterator[str]:
             yield f"Is {name} in {reading.units[option]}? If not, change {option}."
 
 
-def _share_overlapping(intervals: _Intervals, clients: npt.NDArray[np.intp]) -> float:
+def _share_overlapping(intervals: _Intervals, clients: Clients) -> float:
     """Return the share of the operations that overlap the next one of their client."""
     order = np.lexsort((intervals.starts, clients))
     earlier, later = order[:-1], order[1:]

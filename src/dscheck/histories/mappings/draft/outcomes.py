@@ -61,7 +61,7 @@ def explain_outcome(guesses: Guesses) -> None:
             _guess_flag(guesses)
     elif outcome is not None:
         _explain_statuses(guesses, outcome)
-    elif error is not None and len(set(error.at(rows))) <= MAX_WORDS:
+    elif error is not None and not guesses.store and len(set(error.at(rows))) <= MAX_WORDS:
         guesses.roles["outcome"] = error
         _explain_words(
             guesses, error, {text: "ok" for text in error.at(rows) if not is_error(text)} | {"": "ok"}

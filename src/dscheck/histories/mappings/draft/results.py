@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from math import inf
 from typing import Any, Final
 
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.functions import ArgumentKind, Effect
 
 _MOST: Final = 0.75
 _SEVERAL: Final = 4
@@ -60,6 +61,34 @@ def _check_forms(guesses: Guesses, arguments: set[str], results: set[str]) -> No
             "Do the results have the form of the arguments? Most of them were never written. If the log "
             "begins in mid-run, use --initial unknown."
         )
+    elif placeholder := _find_placeholder(guesses, foreign):
+        guesses.unanswered.append(
+            f"Does the result {shorten_input(placeholder)!r} mean that nothing was found? It was never "
+            "written. If so, return None for it; if it is an initial value, use --initial."
+        )
+
+
+def _find_placeholder(guesses: Guesses, foreign: set[str]) -> str:
+    """Return a result that was never written, such as -1, of a read whose key may have been absent."""
+    key = guesses.roles.get("key")
+    keys = key.at(guesses.calls) if key else [""] * len(guesses.calls)
+    operations = list(zip(guesses.iter_operations(), keys, guesses.intervals, strict=True))
+    first_ends: dict[str, float] = {}
+    emptied = set()
+    for (name, _, _), key_text, (_, end) in operations:
+        function = guesses.meanings.get(name)
+        if function is None or function.effect is Effect.REMOVE or function.takes_element:
+            emptied.add(key_text)
+        elif function.overwrites:
+            first_ends[key_text] = min(first_ends.get(key_text, inf), end)
+    for (name, _, row), key_text, (start, _) in operations:
+        function = guesses.meanings.get(name)
+        may_be_absent = key_text in emptied or not first_ends.get(key_text, inf) < start
+        if function and function.may_find_nothing and may_be_absent:
+            for result in _read_cell(guesses.results.get(name), row, as_items=False):
+                if result in foreign:
+                    return result
+    return ""
 
 
 def find_wrapped(texts: Iterable[str], values: set[str]) -> tuple[str, str] | None:

@@ -51,6 +51,8 @@ class Series:
     is_numeric: bool
     is_named: bool = True
     """Whether its name or its form shows what it is. Otherwise it is just some number."""
+    has_only_unit: bool = False
+    """Whether nothing but a unit in its name suggests a duration."""
 
     @cached_property
     def step(self) -> float:
@@ -103,8 +105,8 @@ def may_be_time(duration: Series, clock: Series) -> bool:
         return False
     if len(times) < _ENOUGH:
         return clock.is_numeric and bool((times - durations).std() < times.std() / 2)
-    ranks = [np.argsort(np.argsort(numbers)) for numbers in (durations, times)]
-    return bool(np.corrcoef(*ranks)[0, 1] > _CLOSELY)
+    ranks = np.argsort(np.argsort([durations, times]))
+    return bool(np.corrcoef(ranks)[0, 1] > _CLOSELY)
 
 
 def _select_filled(first: Series, second: Series) -> tuple[Numbers, Numbers]:
@@ -153,11 +155,13 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
         ("latenc", "duration", "timing")
     )
     has_unit = len(units) == 1 and len(set(texts)) > 1  # a constant is a setting, such as a timeout
-    is_named = field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS) or has_unit
+    has_name = field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS)
+    is_named = has_name or has_unit
     is_unnamed = not field.words and len(set(texts)) > 3
     if (numbers < 0).any() or not (is_named or is_unnamed):
         return None
-    return Series(field, numbers, units, is_numeric=True, is_named=is_named)
+    has_only_unit = has_unit and not has_name and len(field.words) > 1
+    return Series(field, numbers, units, is_numeric=True, is_named=is_named, has_only_unit=has_only_unit)
 
 
 def _list_units(field: Field) -> tuple[str, ...]:

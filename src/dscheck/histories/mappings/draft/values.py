@@ -249,11 +249,11 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
     if argument is not None:
         guesses.arguments[name] = argument
     elif function.needs_argument:
-        guesses.questions.append(f"Which field is the argument of {name}? None was recognised.")
+        guesses.unanswered.append(f"Which field is the argument of {name}? None was recognised.")
     if function.result in _FLAG_KINDS or (function.needs_result and name not in guesses.results):
         _guess_flag(operations, name, function)
     if function.needs_result and name not in guesses.results:
-        guesses.questions.append(f"Which field is the result of {name}? None was recognised.")
+        guesses.unanswered.append(f"Which field is the result of {name}? None was recognised.")
 
 
 def _build_argument(
@@ -323,7 +323,7 @@ def guess_condition(guesses: Guesses) -> None:
     """Find a field that only writes have, and that holds values of other writes or says "if absent"."""
     name = next((name for name, function in guesses.meanings.items() if function.overwrites), None)
     argument = guesses.arguments.get(name or "")
-    if name is None or not isinstance(argument, Field) or "event" in guesses.roles:
+    if name is None or not isinstance(argument, Field) or "event" in guesses.roles or guesses.store:
         return
     writes = [row for row, other in zip(guesses.calls, guesses.functions, strict=True) if other == name]
     others = sorted({*guesses.calls} - {*writes})

@@ -12,7 +12,7 @@ from typing import Any, Final
 from dscheck.common.text import escape_unprintable
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.mappings.draft.guesses import Guesses, Source
+from dscheck.histories.mappings.draft.guesses import Guesses, Source, Statement, Store
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 
@@ -20,9 +20,14 @@ FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (
     "record function argument result status message field fields mapping fields_of parse_value parse "
-    "read_record all str"
+    "read_record all str int float cell calls parse_tag is_true"
 )
 _OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
+_HELPERS: Final = {
+    "parse_tag": """parse_value(str(cell).strip('"'))""",
+    "is_true": 'str(cell).lower() not in ("0", "false", "f", "no")',
+}
+"""The functions of a `cell` that the statements for a store use."""
 _HEADER: Final = (
     "# A draft of a mapping, written by dscheck from guesses. Check it before you trust a verdict."
 )
@@ -78,11 +83,12 @@ class _Writer:
     def write(self) -> str:
         # The body comes first, since writing it adds variables and questions.
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
+        has_notes = self._guesses.store and "event" in self._roles
         code = [
             *self._iter_definitions(),
             "",
             self._write_decorator(),
-            f"def {FUNCTION_NAME}(record):",
+            f"def {FUNCTION_NAME}({'record, calls' if has_notes else 'record'}):",
             *(f"    {line}" for line in (*self._assignments, *body)),
         ]
         names = ("Invoke", "Op", "Return", "fields_of", "mapping", "parse_value")
@@ -93,7 +99,8 @@ class _Writer:
     def _write_decorator(self) -> str:
         guesses = self._guesses
         options = [f"records={_quote(guesses.sample.records)}"] if guesses.sample.records else []
-        options += [f"{name}={_quote(unit)}" for name, unit in guesses.units.items()]
+        settings = (guesses.store.options if guesses.store else {}) | guesses.units
+        options += [f"{name}={_quote(value)}" for name, value in settings.items()]
         if copies := [field.name for field in guesses.copies if self._is_listed(field)]:
             options.append(f"ignore={_quote_all(copies)}")
         keywords = ", ".join(options)
@@ -145,6 +152,12 @@ class _Writer:
             yield from ("}", "")
         if reply := self._guesses.reply:
             yield from (f"FAILURES = {_quote_all(reply.failures)}", "")
+        if store := self._guesses.store:
+            if "ttl" in store.fields:
+                yield from (f"TTL_SECONDS = {store.ttl_seconds:g}  # the unit of the time to live", "")
+            for name, code in _HELPERS.items():
+                if any(name in statement.code for statement in store.statements):
+                    yield from ("", f"def {name}(cell):", f"    return {code}", "")
         if self._nulls:
             yield from ("", "def parse(text):")
             yield from (f"    return None if text in {_quote_all(self._nulls)} else parse_value(text)", "")
@@ -258,12 +271,56 @@ class _Writer:
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()
-        yield from self._iter_values("argument", self._guesses.arguments)
-        yield from self._iter_values("result", self._guesses.results)
-        yield from self._iter_other_results()
-        yield from self._iter_condition()
+        if store := self._guesses.store:
+            yield from self._iter_store_argument(store)
+            yield from self._iter_store_result(store)
+        else:
+            yield from self._iter_values("argument", self._guesses.arguments)
+            yield from self._iter_values("result", self._guesses.results)
+            yield from self._iter_other_results()
+            yield from self._iter_condition()
         keywords = [*self._list_keywords(_OP_ROLES), *self._list_outcome()]
-        yield from _format_call("Op", ["function", "argument", "result", *keywords])
+        yield from _format_call("Op", [self._write_function(), "argument", "result", *keywords])
+
+    def _write_function(self) -> str:
+        """Return the code for the function of an operation. In a store, `head` is a `get` without a value."""
+        has_head = self._guesses.store and "head" in self._guesses.function_names.values()
+        return '"get" if function == "head" else function' if has_head else "function"
+
+    def _iter_store_argument(self, store: Store) -> Iterator[str]:
+        yield "argument = {}"
+        if source := self._guesses.arguments.get("put"):
+            yield from ('if function == "put":', f'    argument["value"] = {self._write_value(source)}')
+        if store.creating:
+            yield f"if {self._write_text(self._roles['function'])} in {_quote_all(store.creating)}:"
+            yield '    argument["if_absent"] = True'
+        if "list" in self._guesses.function_names.values() and "revision" not in store.fields:
+            yield from ('if function == "list":', '    argument["atomic"] = False')
+        yield from self._iter_statements(one for one in store.statements if self._is_of_argument(one))
+
+    def _iter_store_result(self, store: Store) -> Iterator[str]:
+        yield "result = {}"
+        if source := self._guesses.results.get("get"):
+            yield from ('if function == "get":', f'    result["value"] = {self._write_value(source)}')
+        if "head" in self._guesses.function_names.values():
+            yield 'if function == "head":'
+            yield '    result["exists"] = True  # unless the outcome is that nothing was found'
+        yield from self._iter_statements(one for one in store.statements if not self._is_of_argument(one))
+
+    def _is_of_argument(self, statement: Statement) -> bool:
+        """Return whether a statement belongs to the invocation, where that has a record of its own."""
+        if statement.code:
+            return statement.code.startswith("argument")
+        return "event" in self._roles and bool(statement.field.share_filled(self._guesses.calls))
+
+    def _iter_statements(self, statements: Iterable[Statement]) -> Iterator[str]:
+        for field, functions, code, question in statements:
+            if question:
+                yield from _comment(f"To answer: {question}")
+            blanks = _quote_all(dict.fromkeys([None, "", *field.blanks]))
+            is_filled = f"(cell := {self._write_access(field)}) not in {blanks}"
+            yield f"if function in {_quote_all(functions)} and {is_filled}:"
+            yield f"    {code or 'pass  # fill in: argument[...] = cell, or result[...] = cell'}"
 
     def _iter_other_results(self) -> Iterator[str]:
         """Yield the code for the results that are not simply the value of a field."""
@@ -289,15 +346,29 @@ class _Writer:
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
         results = [*guesses.results.values()]
         yield f"if {self._write_text(self._roles['event'])} in {_quote_all(guesses.return_words)}:"
-        result = self._write_value(max(results, key=results.count)) if results else "None"
+        if store := guesses.store:
+            yield f"    function = calls[{self._write_link()}]"
+            yield from (f"    {line}" for line in self._iter_store_result(store))
+            result = "result"
+        else:
+            result = self._write_value(max(results, key=results.count)) if results else "None"
         keywords = [*self._list_keywords(shared), *self._list_outcome()]
         yield from (f"    {line}" for line in _format_call("Return", [result, *keywords]))
         yield from self._iter_function()
         if all(guesses.call_words):
             yield f"if {self._write_text(self._roles['event'])} not in {_quote_all(guesses.call_words)}:"
             yield "    return None  # neither an invocation nor a return"
-        yield from self._iter_values("argument", guesses.arguments)
-        yield from _format_call("Invoke", ["function", "argument", *self._list_keywords(("key", *shared))])
+        if store:
+            yield f"calls[{self._write_link()}] = function"
+            yield from self._iter_store_argument(store)
+        else:
+            yield from self._iter_values("argument", guesses.arguments)
+        keywords = self._list_keywords(("key", *shared))
+        yield from _format_call("Invoke", [self._write_function(), "argument", *keywords])
+
+    def _write_link(self) -> str:
+        """Return the code for the field that pairs an invocation with its return."""
+        return self._write_text(self._roles.get("id") or self._roles["process"])
 
 
 def _format_call(name: str, arguments: Sequence[str]) -> list[str]:

@@ -1,0 +1,435 @@
+"""Draft the log of a store with conditional writes, versions or expiry as a `versioned-kv`.
+
+A field gets a role by the name that it would have in a table. The role counts as certain only if the cells
+confirm it, as when reads repeat the version of the write of their value. Any other role is a question.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from dscheck.histories.formats.columns.cells import UNITS
+from dscheck.histories.formats.columns.key_value.names import FUNCTIONS, TTL_UNITS, simplify
+from dscheck.histories.formats.columns.key_value.requests import EXPIRING_COMMANDS, parse_tag
+from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, STORE_ROLES, list_words
+from dscheck.histories.formats.columns.status.meanings import (
+    BINARY,
+    Status,
+    is_timeout_error,
+    lookup_status,
+    normalise_word,
+)
+from dscheck.histories.mappings.draft.guesses import Guesses, Statement, Store
+from dscheck.histories.mappings.draft.results import find_wrapped
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.specifications.meanings import match_functions, meanings
+
+
+class _Role(NamedTuple):
+    meaning: str
+    functions: tuple[str, ...]
+    code: str
+    """The statement that uses a `cell` which is not empty."""
+
+
+_WRITES: Final = ("put", "delete")
+_READS: Final = ("get", "head")
+_LEASES: Final = ("grant", "renew", "revoke")
+_ALL: Final = (*_READS, *_WRITES, "list", "expire", *_LEASES)
+_ROLES: Final = {
+    "if_absent": _Role('the flag "only if absent"', _WRITES, 'argument["if_absent"] = is_true(cell)'),
+    "if_present": _Role('the flag "only if present"', _WRITES, 'argument["if_present"] = is_true(cell)'),
+    "if_none_match": _Role('the condition "only if absent"', ("put",), 'argument["if_absent"] = cell == "*"'),
+    "if_value": _Role("the value that a write expects", _WRITES, 'argument["if_value"] = parse_value(cell)'),
+    "if_match": _Role(
+        "the version that a write expects",
+        _WRITES,
+        'argument |= {"if_present": True} if cell == "*" else {"if_version": parse_tag(cell)}',
+    ),
+    "ttl": _Role(
+        "the time to live", ("put", "expire", "grant", "renew"), 'argument["ttl"] = float(cell) * TTL_SECONDS'
+    ),
+    "lease": _Role("the id of a lease", ("put", *_LEASES), 'argument["lease"] = parse_value(cell)'),
+    "prefix": _Role("the prefix of the keys", ("list", "delete"), 'argument["prefix"] = cell'),
+    "limit": _Role("the most keys that are listed", ("list",), 'argument["limit"] = int(cell)'),
+    "succeeded": _Role(
+        "true exactly if a write was not refused",
+        (*_WRITES, "expire", *_LEASES),
+        'result["succeeded"] = is_true(cell)',
+    ),
+    "version": _Role(
+        "the version of the entry after the call", (*_READS, "put"), 'result["version"] = parse_tag(cell)'
+    ),
+    "revision": _Role("the store's revision after the call", _ALL, 'result["revision"] = int(cell)'),
+    "create_revision": _Role("the revision that created the entry", _READS, 'result["created"] = int(cell)'),
+    "writes": _Role("the number of writes to the entry", _READS, 'result["writes"] = int(cell)'),
+    "previous": _Role("the value before a write", _WRITES, 'result["previous"] = parse_value(cell)'),
+    "count": _Role("the number of deleted keys", ("delete",), 'result["count"] = int(cell)'),
+    "keys": _Role("the list of the keys that exist", ("list",), 'result["entries"] = parse_value(cell)'),
+    "more": _Role("true if a listing is incomplete", ("list",), 'result["more"] = is_true(cell)'),
+}
+_CONDITIONS: Final = ("if_absent", "if_present", "if_none_match", "if_value", "if_match")
+_LISTING_ROLES: Final = ("prefix", "limit", "keys", "more")
+_ROLE_BY_NAME: Final = {name: role for role, names in STORE_ROLES.items() for name in names.split()}
+_CREATING_COMMANDS: Final = ("setnx", "putifabsent")
+_PLAIN_FUNCTIONS: Final = ("get", "put", "cas", "delete")
+_MOSTLY: Final = 0.75
+_MAX_TTL_SECONDS: Final = 10**8
+"""A larger number may be the time of expiry."""
+
+
+def find_store(plain: Guesses) -> Store | None:
+    """Return the commands and the fields of a store, if the guesses for a plain one leave some unused."""
+    function = plain.roles.get("function")
+    if function is None or plain.has_only_existence or "transaction" in plain.roles:
+        return None
+    commands = {
+        text: command
+        for text in dict.fromkeys(function.texts)
+        if (command := _find_command(text, plain.function_names.get(text, "")))
+    }
+    functions = {FUNCTIONS[command] for command in commands.values()} - {"watch"}
+    if "put" not in functions or not plain.meanings.keys() <= {plain.function_names.get(t) for t in commands}:
+        return None
+    taken = [plain.roles[role] for role in ("function", "key", "process") if role in plain.roles]
+    candidates = [one for one in plain.sample.fields if one.words and one not in taken]
+    fields = _name_fields(candidates, has_listings="list" in functions)
+    if fields.get("version") in plain.results.values():  # a log without contents, whose ETags stand for them
+        del fields["version"]
+    _link_by_data(plain, fields)
+    as_cas = [plain.condition.field] if plain.condition else list(plain.iter_value_fields())
+    has_roles = any(
+        role in fields and fields[role] not in as_cas for role in ("if_match", "if_present", "lease")
+    )
+    has_commands = not functions <= set(_PLAIN_FUNCTIONS) or any(
+        command in (*_CREATING_COMMANDS, *EXPIRING_COMMANDS) for command in commands.values()
+    )
+    is_store = has_roles or has_commands or not fields.keys().isdisjoint(("version", "ttl"))
+    return Store(commands, fields) if is_store else None
+
+
+def _find_command(text: str, name: str) -> str:
+    """Return the command at the end of a text such as `kv.SetNX`, or else that of its plain function."""
+    words = list_words(text[-80:])
+    endings = (simplify(text), *("".join(words[start:]) for start in range(len(words)) if name))
+    synonyms = (one.name for one in match_functions([text], "versioned-kv").values())
+    return next((one for one in (*endings, simplify(name), *synonyms) if one in FUNCTIONS), "")
+
+
+def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str, Field]:
+    """Return the first field whose name suggests each role."""
+    fields: dict[str, Field] = {}
+    for field in candidates:
+        name = _simplify_name(field)
+        is_ttl = field.role == "ttl" or "ttl" in field.words or name in ("ex", "px")
+        role = "ttl" if is_ttl else _ROLE_BY_NAME.get(name, "")
+        texts = set(field.texts) - {""}
+        is_version = role in ("version", "mod_revision", "revision")
+        is_setting = is_version and len(texts) == 1 and all(field.texts)  # as the version of the program
+        if texts and not is_setting and (has_listings or role not in _LISTING_ROLES):
+            fields.setdefault(role, field)
+    if "mod_revision" in fields:
+        if "version" in fields:  # as in etcd
+            fields["writes"] = fields["version"]
+        fields["version"] = fields["mod_revision"]
+    elif "revision" in fields and "version" not in fields:
+        fields["version"] = fields.pop("revision")
+    return {role: fields[role] for role in _ROLES if role in fields}
+
+
+def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
+    """Find a version and a condition without usual names: only writes have a field that repeats another."""
+    calls = list(plain.iter_operations())
+    reads = [call for name, call, _ in calls if FUNCTIONS.get(simplify(name)) in _READS]
+    free = [one for one in plain.list_free() if one not in fields.values() and not _is_minor(one)]
+    conditions = [fields[role] for role in ("if_match", "if_value") if role in fields] or free
+    for condition in conditions:
+        expected = [_strip(text) for text in condition.at(plain.calls) if text and text != "*"]
+        if not expected or condition.share_filled(reads):
+            continue
+        for version in [fields["version"]] if "version" in fields else free:
+            versions = set(map(_strip, version.at(plain.returns))) - {""}
+            is_version = version is not condition and not versions <= BINARY.keys() and len(versions) > 1
+            if is_version and _holds_mostly(text in versions for text in expected):
+                if fields.get("if_value") is condition:
+                    del fields["if_value"]
+                fields |= {"if_match": condition, "version": version}
+                return
+
+
+def _simplify_name(field: Field) -> str:
+    return simplify(str(field.path[-1]).rpartition(".")[2])
+
+
+def _is_minor(field: Field) -> bool:
+    return field.is_group or bool(field.words & MEASURE_WORDS)
+
+
+def _strip(tag: str) -> str:
+    return tag.strip('"').removesuffix(".0")
+
+
+def _holds_mostly(tests: Iterable[bool]) -> bool:
+    results = list(tests)
+    return bool(results) and sum(results) >= _MOSTLY * len(results)
+
+
+def name_commands(guesses: Guesses, store: Store) -> None:
+    """Name the functions as those of a store. A cas is a put, since its condition has a field of its own."""
+    functions = {text: FUNCTIONS[command] for text, command in store.commands.items()}
+    guesses.function_names = {
+        text: "put" if name == "cas" else name for text, name in functions.items() if name != "watch"
+    }
+    guesses.meanings = meanings({*guesses.function_names.values()} & {*_PLAIN_FUNCTIONS}, "kv")
+
+
+def explain_store(guesses: Guesses) -> None:
+    """Write the statement for each field of a store, with a question unless the cells confirm its role."""
+    if guesses.store is not None:
+        _Explanation(guesses, guesses.store).explain()
+
+
+class _Explanation:
+    def __init__(self, guesses: Guesses, store: Store) -> None:
+        self._guesses, self._store, self._fields = guesses, store, store.fields
+        self._operations = list(guesses.iter_operations())
+        version = store.fields.get("version")
+        self._has_revisions = bool(version and _ROLE_BY_NAME.get(_simplify_name(version)) == "mod_revision")
+        self._commands = {
+            call: store.commands[guesses.roles["function"].texts[call]] for call in guesses.calls
+        }
+
+    def explain(self) -> None:
+        checks: dict[str, Callable[[Field], bool]] = {
+            "if_absent": self._is_flag,
+            "if_present": self._is_flag,
+            "succeeded": self._is_flag,
+            "if_none_match": lambda field: set(field.texts) <= {"", "*"},
+            "if_value": self._is_expected_value,
+            "if_match": self._is_expected_version,
+            "version": self._is_version,
+            "ttl": self._is_ttl,
+            **dict.fromkeys(("revision", "create_revision", "writes"), lambda _: self._has_revisions),
+        }
+        self._find_flag_among_results()
+        for role, field in self._fields.items():
+            meaning, functions, code = _ROLES[role]
+            is_confirmed = role in checks and checks[role](field)
+            is_certain = is_confirmed and self._is_only_of(field, functions)
+            self._add(field, functions, code, "" if is_certain else f"Is {field.name} {meaning}?")
+        self._explain_commands()
+        self._check_refusals()
+        self._ask_about_other_fields()
+
+    def _add(self, field: Field, functions: Sequence[str], code: str, question: str) -> None:
+        used = tuple(name for name in functions if name in self._guesses.function_names.values())
+        self._store.statements.append(Statement(field, used or tuple(functions), code, question))
+        if question:
+            self._guesses.unanswered.append(question)
+
+    def _iter_texts(self, field: Field, functions: Sequence[str] = _ALL) -> Iterator[str]:
+        """Yield the text of the field in each call of these functions, from its invocation or its return."""
+        for name, call, end in self._operations:
+            if name in functions:
+                yield field.texts[call] or field.texts[end]
+
+    def _is_only_of(self, field: Field, functions: Sequence[str]) -> bool:
+        """Return whether the field is empty, or a flag that is false, in the calls of other functions."""
+        texts = set(self._iter_texts(field, [name for name in _ALL if name not in functions]))
+        return all(not text or text.lower() == "false" for text in texts)
+
+    def _is_flag(self, field: Field) -> bool:
+        name = _simplify_name(field)
+        return all(normalise_word(text) in ("", name, *BINARY) for text in self._iter_texts(field))
+
+    def _is_expected_value(self, field: Field) -> bool:
+        written = self._guesses.arguments.get("put")
+        if not isinstance(written, Field):
+            return False
+        pairs = [(old, new) for old, new in zip(field.texts, written.texts, strict=True) if old]
+        is_echo = all(old == new for old, new in pairs)
+        return not is_echo and _holds_mostly(old in written.texts for old, _ in pairs)
+
+    def _is_expected_version(self, field: Field) -> bool:
+        """Return whether most cells are versions of the log. A 0 may mean "absent", or "no condition"."""
+        expected = [_strip(text) for text in self._iter_texts(field) if text and text != "*"]
+        if not expected:
+            return True
+        version = self._fields.get("version")
+        if version is None or ("0" in expected and not self._has_revisions) or not _are_tags(expected):
+            return False
+        versions = {*map(_strip, version.texts), "0"} - {""}
+        is_echo = all(text in ("", other) for text, other in zip(field.texts, version.texts, strict=True))
+        is_named = _ROLE_BY_NAME.get(_simplify_name(field)) == "if_match"
+        is_plain = find_wrapped(set(expected) - versions, versions) is None
+        return is_named and is_plain and not is_echo and _holds_mostly(one in versions for one in expected)
+
+    def _is_version(self, field: Field) -> bool:
+        """Return whether reads repeat the version of the write of their value, and only entries have one."""
+        guesses = self._guesses
+        key, argument, result = (
+            guesses.roles.get("key"),
+            guesses.arguments.get("put"),
+            guesses.results.get("get"),
+        )
+        if not (key and isinstance(argument, Field)) or not _are_tags(filter(None, field.texts)):
+            return False
+        writes: list[tuple[str, str, str]] = []
+        reads: list[tuple[str, str, str]] = []
+        for name, call, end in self._operations:
+            if not (version := _strip(field.texts[end])):
+                continue
+            if name == "put" and self._may_have_failed(end):
+                return False  # it may be the version that was expected, or that was found
+            if name == "put":
+                writes.append((key.texts[call], argument.texts[call], version))
+            elif name == "get":
+                reads.append((key.texts[call], result.texts[end] if result else "", version))
+        self._choose_versions(field, writes)
+        written, entries = set(writes), {(key, value) for key, value, _ in writes}
+        repeats = [read in written for read in reads if read[:2] in entries]
+        versions = {version for *_, version in writes}
+        return (
+            _ROLE_BY_NAME.get(_simplify_name(field)) is not None
+            and all(value for _, value, _ in reads)
+            and find_wrapped({version for *_, version in reads} - versions, versions) is None
+            and (_holds_mostly(repeats) or (not repeats and "if_match" in self._fields))
+        )
+
+    def _choose_versions(self, field: Field, writes: Sequence[tuple[str, str, str]]) -> None:
+        """Choose the rule for versions. Numbers may have to rise, which only their name can tell."""
+        name = _simplify_name(field)
+        if self._has_revisions:
+            self._store.options["versions"] = "revisions"
+            return
+        are_numbers = all(text.isdecimal() for text in map(_strip, field.texts) if text)
+        may_restart = are_numbers and (
+            "ttl" in self._fields or not {"delete", "revoke"}.isdisjoint(self._guesses.functions)
+        )
+        self._store.options["versions"] = "reusable" if may_restart else "tags"
+        if are_numbers and (may_restart or name != "etag"):
+            last: dict[str, int] = {}
+            is_rising = True
+            for key, _, version in writes:
+                is_rising &= int(version) > last.get(key, -1)
+                last[key] = int(version)
+            self._guesses.add_question(
+                f"Does each key have its own {field.name}? If the store has one that only rises, write "
+                "versions='revisions'; if it restarts after a deletion, 'reusable'; and else 'tags'.",
+                is_evident=is_rising and _ROLE_BY_NAME.get(name) == "version",
+            )
+
+    def _is_ttl(self, field: Field) -> bool:
+        """Return whether the cells are positive durations in a known unit, and choose the tolerance."""
+        own = TTL_UNITS.get("".join(list_words(str(field.path[-1]))[-1:]))
+        commands = {command for call, command in self._commands.items() if field.texts[call]}
+        units = {own or EXPIRING_COMMANDS.get(command) for command in commands}
+        if len(units) != 1 or (unit := units.pop()) is None:
+            self._guesses.unanswered.append(f"Is {field.name} in seconds? If not, change TTL_SECONDS.")
+            return True
+        self._store.ttl_seconds = UNITS[unit] / UNITS["s"]
+        try:
+            seconds = [float(text) * self._store.ttl_seconds for text in self._iter_texts(field) if text]
+        except ValueError:
+            return False
+        if not seconds or not all(0 < one < _MAX_TTL_SECONDS for one in seconds):
+            return False
+        if min(seconds) < 10:  # as for a table
+            self._store.options |= {"tolerance": round(min(seconds) / 10, 9), "late": 1}
+        return True
+
+    def _find_flag_among_results(self) -> None:
+        """Ask about the replies to writes in the field of the results, which would count as read."""
+        guesses = self._guesses
+        result = guesses.results.get("get")
+        if result is None:
+            return
+        functions = [name for name in _ALL if name != "get" and guesses.arguments.get(name) is not result]
+        replies = {result.texts[end] for name, _, end in self._operations if name in functions}
+        if replies - {""} and (len(replies) > 1 or self._list_refusable()):
+            question = f"What does {result.name} mean for functions other than get?"
+            self._add(result, _ROLES["succeeded"].functions, "", question)
+
+    def _explain_commands(self) -> None:
+        """Ask about the commands whose meaning needs more than the fields that were found."""
+        guesses, store = self._guesses, self._store
+        store.creating = [text for text, command in store.commands.items() if command in _CREATING_COMMANDS]
+        ttl, conditional = self._fields.get("ttl"), set(self._list_refusable())
+        questions = []
+        for name, call, end in self._operations:
+            command = self._commands[call]
+            if FUNCTIONS[command] == "cas" and end not in conditional:
+                questions.append(f"What does {command} expect? Some of its calls have no condition.")
+            needs_ttl = command in EXPIRING_COMMANDS or (name == "expire" and command != "persist")
+            if needs_ttl and not (ttl and ttl.texts[call]):
+                questions.append(f"What is the time to live of {command}? Some of its calls have none.")
+            if name == "list" and "revision" not in self._fields:
+                questions.append("Is a listing one snapshot? If so, remove argument['atomic'] = False.")
+            if name == "list" and "keys" not in self._fields:
+                questions.append("Which field has the keys of a listing? Give it as result['entries'].")
+            if name == "head" and not self._has_http_statuses():
+                questions.append(f"What shows whether {command} found the key? No field has HTTP's status.")
+        guesses.unanswered += dict.fromkeys(questions)
+
+    def _list_refusable(self) -> list[int]:
+        """Return the records of the returns of the calls that the store may refuse."""
+        conditions = [self._fields[role] for role in _CONDITIONS if role in self._fields]
+        flags = [self._fields.get(role) for role in ("if_absent", "if_present")]
+        return [
+            end
+            for name, call, end in self._operations
+            if name in ("expire", "renew", "revoke")
+            or self._commands[call] in _CREATING_COMMANDS
+            or any(
+                field.texts[call] and (field not in flags or BINARY.get(field.texts[call].lower(), True))
+                for field in conditions
+                if name in _WRITES
+            )
+        ]
+
+    def _list_statuses(self, end: int) -> list[str]:
+        fields = (self._guesses.roles.get(role) for role in ("outcome", "error"))
+        return [normalise_word(field.texts[end]) for field in fields if field and field.texts[end]]
+
+    def _has_http_statuses(self) -> bool:
+        outcome = self._guesses.roles.get("outcome")
+        texts = outcome.at(self._guesses.returns) if outcome else []
+        return any(texts) and all(len(text) == 3 and text.isdigit() for text in texts if text)
+
+    def _may_have_failed(self, end: int) -> bool:
+        flag = self._fields.get("succeeded")
+        is_refused = flag is not None and not BINARY.get(flag.texts[end].lower(), True)
+        return is_refused or any(lookup_status(word) is not Status.OK for word in self._list_statuses(end))
+
+    def _check_refusals(self) -> None:
+        """Ask unless the log has a way to show a refusal: "ok" alone may only mean that there was a reply."""
+        rows = self._list_refusable()
+        statuses = {word: lookup_status(word) for end in rows for word in self._list_statuses(end)}
+        flag = self._fields.get("succeeded")
+        has_flags = flag is not None and all(flag.texts[end] or self._may_have_failed(end) for end in rows)
+        has_refusals = any(
+            status not in (Status.OK, Status.FAILED, Status.UNKNOWN) and not is_timeout_error(word)
+            for word, status in statuses.items()
+        )
+        advice = "Give a refusal as result['succeeded'] = False, with the outcome 'ok'."
+        if rows and not (has_flags or has_refusals or self._has_http_statuses()):
+            self._guesses.unanswered.append(f"What shows that a write was refused? {advice}")
+        if missing := [word for word, status in statuses.items() if status is Status.NOT_FOUND]:
+            self._guesses.unanswered.append(f"Was a write with the status {missing[0]} refused? {advice}")
+
+    def _ask_about_other_fields(self) -> None:
+        """Add a line to fill for each field that only some functions have, such as an unusual condition."""
+        names = list(dict.fromkeys(self._guesses.functions))
+        for field in self._guesses.list_free():
+            functions = [name for name in names if any(self._iter_texts(field, [name]))]
+            if field.words and not _is_minor(field) and 0 < len(functions) < len(names):
+                self._add(field, functions, "", f"What is {field.name}? Only some functions have it.")
+
+
+def _are_tags(texts: Iterable[str]) -> bool:
+    """Return whether each text is one version or strong ETag."""
+    try:
+        return all(parse_tag(text) is not None for text in texts)
+    except ValueError:
+        return False
