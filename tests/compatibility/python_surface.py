@@ -120,7 +120,10 @@ def _record_of(holder: object, name: str) -> type | None:
         name = getattr(inspect.getattr_static(holder, name, None), "current_name", name)
         owner = next((one for one in holder.__mro__ if name in _own_members(one)), holder)
         member = getattr(owner, name, None)
-        annotation = inspect.get_annotations(owner).get(name) or _returned(getattr(member, "fget", member))
+        annotation = inspect.get_annotations(owner).get(name)
+        if not annotation and inspect.isfunction(function := getattr(member, "fget", member)):
+            annotation = _returned(function)
+            owner = function if isinstance(member, property) else owner  # another module may add a property
     else:
         owner, annotation = holder, _returned(holder)
     found = (_lookup(owner.__module__, word) for word in re.findall(r"\w+", str(annotation)))

@@ -43,7 +43,7 @@ def test_verdicts_agree_if_calls_succeeded_or_were_refused(part, versions, initi
 def compare_verdicts(part, versions, initial, path, *, hides_refusals=False) -> None:
     verdicts: Counter[str] = Counter()
     wanted = scale_count(40 if initial == "empty" and not hides_refusals else 12)
-    for seed in range(40 + 10 * wanted):
+    for seed in range(40 + (50 if hides_refusals else 10) * wanted):
         example = generate(
             part, versions, seed, unknown_initial=initial == "unknown", hides_refusals=hides_refusals
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -27,7 +28,7 @@ def format_flag(name: str, value: str) -> str:
     flag = f"--{name.replace('_', '-')}"
     if value == "False":
         return f"--no-{flag[2:]}"
-    return flag if value in ("", "True") else f"{flag} {value}"
+    return flag if value in ("", "True") else f"{flag} {shlex.quote(value)}"
 
 
 def qualify_flag(flag: str) -> str:

@@ -19,6 +19,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
+from dscheck.histories.history import History
 
 Check = Callable[[Interpretation], Iterable[LevelResult]]
 """Checks another interpretation within the same budget. It gives no results once that is used up."""
@@ -89,10 +90,25 @@ def _confirm_violations(
                 confirmed[result.level] = _doubt_violation(result, group, state.recorded.account)
                 continue
             other, repeated = remaining[result.level]
-            if np.array_equal(other.recorded.key, state.recorded.key):  # else its words would not fit the log
+            if _leaves_out_operations(
+                other.recorded, state.recorded
+            ):  # so it may explain the first witnesses
                 confirmed[result.level] = _choose_witnesses(result, repeated)
         standing = [result for result in standing if result.level in remaining]
     return [confirmed[result.level] for result in results]
+
+
+def _leaves_out_operations(other: History, history: History) -> bool:
+    """Return whether the other history has the same keys, but fewer known outcomes or steps."""
+    if not np.array_equal(other.key, history.key):
+        return False
+    if (
+        other.micro is not None
+        and history.micro is not None
+        and len(other.micro.key) < len(history.micro.key)
+    ):
+        return True
+    return not np.array_equal(other.outcome, history.outcome)
 
 
 def _doubt_violation(result: LevelResult, group: Sequence[Reading], account: Account) -> LevelResult:

@@ -80,6 +80,8 @@ class Verification(Outcome):
     """Notes on requested database levels that are commonly misunderstood."""
     abort_reason: str = ""
     """Why the run stopped before any level was checked; empty if it did not."""
+    abort_cause: str = ""
+    """One of `STOP_REASONS`, with which `abort_reason` begins."""
     account: Account = field(default_factory=Account)
     """The guesses, omissions and counts of the run. By default it is derived from the history."""
 
@@ -276,22 +278,23 @@ class Verification(Outcome):
         return sorted(rows)
 
 
-def build_aborted(history: History, reason: str, consistency: Sequence[str]) -> Verification:
+def build_aborted(history: History, cause: str, when: str, consistency: Sequence[str]) -> Verification:
     """Return the undecided verification of a history for which no level was checked."""
-    requested = tuple(dict.fromkeys(resolve(level)[0] for level in consistency))
+    requested, reason = tuple(dict.fromkeys(resolve(level)[0] for level in consistency)), f"{cause} {when}"
     return Verification(
         history=history,
         datatype="unknown",
         requested_levels=requested,
         level_results=tuple(mark_unchecked(level, reason) for level in requested),
         abort_reason=reason,
+        abort_cause=cause,
     )
 
 
-def build_unread(paths: Iterable[Path], reason: str, consistency: Sequence[str]) -> Verification:
+def build_unread(paths: Iterable[Path], cause: str, consistency: Sequence[str]) -> Verification:
     """Return the undecided verification of files that were not read to the end."""
     empty = Builder(", ".join(path.name for path in paths), format="nothing").build()
-    return build_aborted(empty, f"{reason} when {describe_progress()}", consistency)
+    return build_aborted(empty, cause, f"when {describe_progress()}", consistency)
 
 
 def _encode_json(value: Any) -> Any:

@@ -229,7 +229,7 @@ def _build_result(
 def _build_unchecked(
     history: History, request: Request, error: KeyboardInterrupt | MemoryError
 ) -> Verification:
-    return build_aborted(history, f"{describe_abort(error)} before anything was checked", request.consistency)
+    return build_aborted(history, describe_abort(error), "before anything was checked", request.consistency)
 
 
 def _load_model(history: History, request: Request, clock: Budget) -> tuple[Request, CallForm]:
@@ -248,7 +248,7 @@ def _was_thread_interrupted(result: Verification) -> bool:
     In the main thread the flags prove nothing, because the watchdog of a limit can set them too.
     """
     is_flagged = any(entry.interrupted for entry in result.level_results)
-    is_flagged |= result.abort_reason.startswith(INTERRUPT_REASON)
+    is_flagged |= result.abort_cause == INTERRUPT_REASON
     return is_flagged and current_thread() is not main_thread()
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from fnmatch import fnmatchcase
 from typing import Any, Final
 
 import numpy as np
@@ -25,7 +26,7 @@ Names = str | Iterable[str] | None
 """Some names, or their text form `one,two`."""
 
 DECIMALS: Final = ("point", "comma")
-_MEANINGS: Final = ("ok", "fail", "unknown", "absent")
+_MEANINGS: Final = ("ok", "fail", "unknown", "absent", "refused")
 _MEANING_SYNONYMS: Final = {"failed": "fail", "info": "unknown"}
 _EXAMPLES: Final = {"functions": "publish=enqueue,0=get", "outcomes": "404=absent,503=unknown"}
 
@@ -43,8 +44,21 @@ class Vocabulary:
     """The options that the reader has applied while parsing."""
     guesses: list[Guess] = field(default_factory=list)
 
+    def lookup_outcome(self, word: str) -> str:
+        """Return the meaning that `outcomes` gives a word, or "". A `*` there stands for any text."""
+        if word in self.outcomes:
+            return self.outcomes[word]
+        patterns = (one for one in self.outcomes if "*" in one and word)
+        return next((self.outcomes[one] for one in patterns if fnmatchcase(word, _escape(one))), "")
+
     def export_to_engine(self) -> tuple[list[tuple[str, str]], list[tuple[str, str]], FunctionTable]:
         """Return the `vocabulary` argument of the engine's reader, which applies functions and outcomes."""
+        for word, meaning in self.outcomes.items():
+            if meaning == "refused" or "*" in word:
+                fix = (
+                    "in {outcomes=}, name the first word of an error, and one of ok, fail, unknown and absent"
+                )
+                raise WrongOption(f"{word}={meaning} applies only to tables and mappings", fix=fix)
         self.applied |= {"functions", "outcomes"}
         self.guesses = [Guess(word, meaning, "--outcomes") for word, meaning in self.outcomes.items()]
         return [*self.functions.items()], [*self.outcomes.items()], FUNCTION_TABLE
@@ -69,6 +83,11 @@ class Vocabulary:
         numbers = np.array([functions.index(name) for name in names], history.function.dtype)
         history = change_versioned(history, self._rename)
         return replace(history, functions=functions, function=numbers[history.function])
+
+
+def _escape(pattern: str) -> str:
+    """Escape all special characters of `fnmatch` but `*`."""
+    return pattern.replace("[", "[[]").replace("?", "[?]")
 
 
 _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)

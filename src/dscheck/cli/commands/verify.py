@@ -129,7 +129,7 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
 
 def _may_succeed_out_of_core(result: Verification) -> bool:
     """Return whether the check ran out of memory and could be done out of core instead."""
-    is_out_of_memory = result.abort_reason.startswith(MEMORY_LIMIT_REASON) or any(
+    is_out_of_memory = result.abort_cause == MEMORY_LIMIT_REASON or any(
         level.out_of_memory for level in result.filter_by_verdict(Verdict.UNDECIDED)
     )
     # Only linearizability without transactions (micro-operations) can be checked in partitions.

@@ -95,7 +95,8 @@ def reading_options(command: Callable[..., Any]) -> Any:
             "--outcomes",
             metavar="STATUS=MEANING,...",
             help="What each status in a table means, such as 404=absent,503=unknown. MEANING is ok, "
-            "fail (no effect), unknown (may have taken effect) or absent (nothing was found).",
+            "fail (no effect), unknown (may have taken effect), absent (nothing was found) or refused (the "
+            "condition was false). A * in STATUS stands for any text.",
         ),
         option(
             _SECTION,

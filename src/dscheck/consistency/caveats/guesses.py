@@ -9,6 +9,7 @@ from functools import partial
 import numpy as np
 
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.checked_results import iter_echo_readings
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import Reading
@@ -33,6 +34,7 @@ def iter_readings(
     for one in alternatives:
         if one.change is not None:
             yield Reading(one.cause, one.remedy, partial(_change_input, one.change), one.doubts)
+    yield from iter_echo_readings(state)
     yield from iter_version_readings(state, results)
     if state.decisions.is_initial_unknown and has_beginning:
         yield MISSING_WRITES

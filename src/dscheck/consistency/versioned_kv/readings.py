@@ -17,7 +17,7 @@ from dscheck.histories.history import OK, History
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 _SAMPLE: Final = 1000
-"""A counter that restarts shows its first number in the results of so many calls."""
+"""The number of arguments in which a `ttl` is looked for."""
 
 
 def iter_version_readings(state: Interpretation, results: Sequence[LevelResult]) -> Iterator[Reading]:
@@ -34,8 +34,8 @@ def iter_version_readings(state: Interpretation, results: Sequence[LevelResult])
         unique, counter = (
             format_option("model", f"versioned-kv:versions={one}") for one in ("tags", "reusable")
         )
-        remedy = f"if that is a bug, use {unique}; if a version may come back, use {counter}"
-        reason = "a key has the same one for two values"
+        remedy = f"if it must, use {unique}; if a version may come back, use {counter}"
+        reason = "no linearization was found in which each stands for one value of its key"
         doubt = Omission("the reuse of versions", 1, reason, remedy, may_hide_violation=True)
         yield Reading(reason, remedy, _with_unique_tags, (doubt,))
 
@@ -56,8 +56,11 @@ def _with_unique_tags(state: Interpretation) -> list[Interpretation]:
 
 def _may_restart(history: History) -> bool:
     """Return whether the versions may be counters that begin again, at 0 or 1, after a deletion."""
-    is_ok = history.outcome == OK
-    results = map(history.values.value, history.result[is_ok][:_SAMPLE].tolist())
+    arguments = map(history.values.value, history.argument[:_SAMPLE].tolist())
+    has_expiry = any(isinstance(one, dict) and "ttl" in one for one in arguments)
+    if not (has_expiry or history.calls("delete", "txn", "expire", "revoke").any()):
+        return False
+    results = map(history.values.value, history.result[history.outcome == OK].tolist())
     return any(isinstance(one, dict) and _is_first_number(one.get("version")) for one in results)
 
 

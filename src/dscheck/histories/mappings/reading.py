@@ -38,7 +38,6 @@ from dscheck.histories.formats.columns.reading import read_exact_table
 from dscheck.histories.history import Alternative, History
 from dscheck.histories.mappings.events import Item, pair_events
 from dscheck.histories.mappings.fields import UnreadFields, read_whole, track
-from dscheck.histories.mappings.refusals import with_refusals
 from dscheck.histories.sources.column import MISSING, Column
 from dscheck.histories.sources.initial_fields import with_initial_fields
 from dscheck.histories.sources.locations import (
@@ -306,8 +305,6 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         units = dict.fromkeys(_TIME_ROLES, "ns")
     columns = run.items.pop_columns()
     _check_columns(columns, lines)
-    if options.hints.get("datatype") == "versioned-kv":
-        columns = with_refusals(columns)
     if timedelta in columns.get("duration", Column.of(())).types:
         columns["duration"] = columns["duration"].recode(_format_timedelta)
     if "transaction" in columns:

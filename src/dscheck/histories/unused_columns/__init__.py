@@ -25,7 +25,7 @@ from dscheck.histories.alternatives import with_alternatives, with_doubts
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import Alternative, History
 from dscheck.histories.sources.column import Column
-from dscheck.histories.unused_columns import clocks, flags, parameters, versions
+from dscheck.histories.unused_columns import clocks, flags, parameters, request_ids, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
 from dscheck.histories.unused_columns.sample import MAX_EPOCH_RATIO, MIN_EPOCH, Sample, Sampler
@@ -55,6 +55,8 @@ _DETECTORS: Final = (
     parameters.find_amount,
     versions.find_key_part,
     flags.find_remarks,
+    parameters.find_read_options,
+    request_ids.find_retries,
 )
 """Each yields the ties of one kind. The first tie of a column describes it."""
 _DETECTORS_OF_DERIVED: Final = (
@@ -215,7 +217,7 @@ def _advise_table(history: History, interval: Sequence[str], header: str, tie: T
         )
     elif tie.statuses:
         use = f"use {format_option('columns', f'outcome={header}')} {format_option('outcomes', tie.statuses)}"
-    elif tie.role in ("result", "time") or (
+    elif tie.role in ("result", "time", "call") or (
         tie.role == "key" and not history.has_keys and history.micro is None
     ):
         use = f"use {format_option('columns', f'{tie.role}={header}')}"

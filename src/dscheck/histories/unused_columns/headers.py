@@ -130,6 +130,8 @@ def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
             return Topic.TIME if is_instant or may_be_instant else Topic.MEASURE
     if sample.is_boolean and not sample.numbers:
         return Topic.UNKNOWN
+    if last == "level" and not words <= _CONTEXTS | _FILLERS:  # such as a level of consistency
+        return Topic.CONTEXT if sample.cells & _LEVELS else Topic.UNKNOWN
     if last in _PLACES:
         return Topic.PLACE
     if last in _CONTEXTS | _FLAGS or "cache" in words or (last in _TEXTS and not sample.numbers):

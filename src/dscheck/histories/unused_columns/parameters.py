@@ -140,6 +140,27 @@ def find_write_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
             )
 
 
+def find_read_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
+    """Find cells that only reads have. They may ask for a past version, or for a weaker level."""
+    reads = [row for row in sample.filled if row.call.meaning and row.call.meaning.is_read_only]
+    of_writes = collect_cells(sample.writes)
+    # other detectors examine a cell that only reads without a result have, or that reads return
+    options = collect_cells(row for row in reads if not row.call.is_negative and row.cell != row.call.value)
+    rows = [row for row in reads if row.cell in options - of_writes]
+    if not rows or len(of_writes) != 1 or topic.is_descriptive or topic is Topic.PRESENCE:
+        return
+    is_choice = of_writes <= collect_cells(reads) and len(sample.cells) <= _SEVERAL
+    if not (is_choice or all(map(is_default, of_writes))):  # it restates the function
+        return
+    is_read = sample.history.calls(*{row.call.function for row in reads})
+    unset = {"", *of_writes, *(collect_cells(reads) - options if sample.is_boolean else ())}
+    yield Tie(
+        phrase=f"may ask {format_functions(rows)} for a past version or a weaker level",
+        may_hide=False,
+        explained_by=partial(forget_outcomes, is_read & ~sample.mark(unset)),
+    )
+
+
 def find_default(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find reads that return their own cell, although it was never written: `get(key, default)`."""
     if topic.is_descriptive or any(row.cell for row in sample.writes):

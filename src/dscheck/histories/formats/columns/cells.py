@@ -329,7 +329,7 @@ def parse_status(cell: Any) -> Status | None:
         option = format_option("outcomes", f"{word[:40]}=...")
         raise ValueError(
             f"{word[:40]!r} is not an outcome; use ok, fail or info, or a synonym such as success, "
-            f"or give its meaning (ok, fail, unknown, absent) with {option}"
+            f"or give its meaning (ok, fail, unknown, absent, refused) with {option}"
         )
     return status
 
@@ -342,7 +342,7 @@ def parse_error(cell: Any) -> Status | None:
 def parse_outcome(cell: Any) -> int | None:
     """Return OK, FAIL or INFO regardless of the function, or None for an empty cell. Raises ValueError."""
     status = parse_status(cell)
-    return status and {Status.OK: OK, Status.FAILED: FAIL}.get(status, INFO)
+    return status and {Status.OK: OK, Status.FAILED: FAIL, Status.REFUSED: FAIL}.get(status, INFO)
 
 
 def is_empty(cell: Any) -> bool:

@@ -37,7 +37,7 @@ from dscheck.histories.formats.columns.key_value.recognition import (
     recognise,
     separate_watches,
 )
-from dscheck.histories.formats.columns.key_value.translation import translate
+from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, translate
 from dscheck.histories.formats.columns.mapping import (
     STORE_ROLES,
     Roles,
@@ -50,9 +50,14 @@ from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import OVERLAP_FIX, read_event_rows
 from dscheck.histories.formats.columns.rows.expiry import allow_expiry
 from dscheck.histories.formats.columns.rows.operations import Operations, build_history, read_operation_rows
-from dscheck.histories.formats.columns.rows.pipelining import has_overlaps, split_processes
+from dscheck.histories.formats.columns.rows.pipelining import (
+    doubt_constant_overlap,
+    has_overlaps,
+    split_processes,
+)
 from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
 from dscheck.histories.formats.columns.status.meanings import normalise_word
+from dscheck.histories.formats.columns.status.refusals import mark_conditions, with_conditions
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NOT_VERSIONED, History, change_versioned
@@ -64,6 +69,7 @@ from dscheck.histories.sources.initial_fields import with_initial_fields
 from dscheck.histories.sources.locations import find_common_folder, unpack_errors, unpack_lines
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.unused_columns import with_unused_columns
+from dscheck.histories.unwritten_values import with_misread_values
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import has_own_functions
 
@@ -121,6 +127,7 @@ def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> His
     history = _separate_overlaps(schema, history)
     history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
     history = allow_expiry(schema.table, history, rows, operations.owners)
+    history = history if has_own_functions.get() else with_misread_values(history)
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
     if columns := _collect_unused(schema):
@@ -153,12 +160,17 @@ def read_exact_table(
         raise HistoryError("a ttl needs times with a unit", fix='give it, as in @mapping(time_unit="ms")')
     if "watch" in table.calls.names and _has_argument_field(table, "stream"):
         schema, parsed = separate_watches(schema, parsed)
+    if not has_own_functions.get() and (
+        datatype == "versioned-kv" or _has_argument_field(table, *CONDITIONS)
+    ):
+        evidence = with_conditions(schema.table, parsed.evidence, mark_conditions(schema.table))
+        parsed = replace(parsed, evidence=evidence)
     return _read_cells(table, 0, schema, parsed)
 
 
-def _has_argument_field(table: Table, name: str) -> bool:
+def _has_argument_field(table: Table, *names: str) -> bool:
     arguments = table.argument_field.cells.distinct if table.argument_field else ()
-    return any(isinstance(argument, dict) and argument.get(name) is not None for argument in arguments)
+    return any(one.get(name) is not None for one in arguments if isinstance(one, dict) for name in names)
 
 
 def _find_result_column(schema: Schema) -> str:
@@ -174,7 +186,13 @@ def _find_result_column(schema: Schema) -> str:
 def _separate_overlaps(schema: Schema, history: History) -> History:
     """Split the processes whose calls overlap. Raises HistoryError if those calls have no ids."""
     if schema.may_overlap:
-        return doubt_moved_instants(split_processes(history))
+        separated = doubt_moved_instants(split_processes(history))
+        table = schema.table
+        has_derived_ends = schema.kind is RowKind.OPERATION and (table.is_exact or table.has("duration"))
+        if not has_derived_ends:
+            return separated
+        remedy = "leave process= out" if table.is_exact else f"use {format_option('columns', 'process=')}"
+        return doubt_constant_overlap(history.process, separated, remedy)
     if has_overlaps(history):
         try:
             validate(history)

@@ -152,13 +152,18 @@ def _has_paired_rows(table: Table, cells: Column) -> bool:
 
 def with_call_ids(table: Table) -> Table:
     """Keep the role `call` only if its ids pair rows, either alone or together with the process."""
-    if not table.has("call") or _are_pairs(table.fields["call"].cells):
+    if not table.has("call") or _are_pairs(table.fields["call"].cells) or has_retry_ids(table):
         return table
     if table.has("process", "event"):
         ids = combine("{} of {}".format, table.fields["call"].cells, table.fields["process"].cells)
         if _are_pairs(ids):
             return table.with_cells({"call": ids})
     return table.without("call")
+
+
+def has_retry_ids(table: Table) -> bool:
+    """Return whether the user has named the ids of rows that are whole operations."""
+    return bool(table.named.get("call")) and choose_row_kind(table) is RowKind.OPERATION
 
 
 def _are_pairs(ids: Column) -> bool:

@@ -17,6 +17,7 @@ from dscheck.histories.formats.columns.inference.row_kinds import (
     CALLS,
     RowKind,
     choose_row_kind,
+    has_retry_ids,
     has_row_ids,
     parse_event,
     with_call_ids,
@@ -131,7 +132,7 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
 
 def _list_used_roles(table: Table, kind: RowKind) -> set[str]:
     """Return the roles that this kind of rows uses. The columns of other roles count as unused."""
-    used = _COMMON_ROLES | _OWN_ROLES[kind]
+    used = _COMMON_ROLES | _OWN_ROLES[kind] | ({"call"} if has_retry_ids(table) else set())
     if table.has("argument", "result") and not table.is_exact:
         used -= {"value"}
     times = [role for role in _INTERVAL_ROLES if table.has(role)]

@@ -13,7 +13,7 @@ from dscheck.common.account import Guess, Omission
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.fields import Field, Rows, check_rows
 from dscheck.histories.formats.columns.key_value.names import REPLY_ROLES
-from dscheck.histories.formats.columns.key_value.translation import UNSET, Details, Uncertainty
+from dscheck.histories.formats.columns.key_value.translation import Details, Uncertainty
 from dscheck.histories.formats.columns.status.meanings import Status, lookup_declared, lookup_status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import OK, History
@@ -80,10 +80,7 @@ class Log:
 
     def mark_arguments(self, *names: str) -> Mask:
         """Return a mask of the operations whose argument has one of these fields."""
-        marked = np.zeros(len(self.history), np.bool_)
-        for name in self.details.arguments.keys() & names:
-            marked |= self.details.arguments[name] != UNSET
-        return marked
+        return np.zeros(len(self.history), np.bool_) | self.details.arguments.mark(*names)
 
     def require(self, invalid: Mask, problem: str, fix: str = "read the log with a mapping") -> None:
         """Raise HistoryError at the first of the `invalid` operations, if there is one."""

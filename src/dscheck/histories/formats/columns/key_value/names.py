@@ -23,7 +23,7 @@ COMMANDS: Final = {
     "cas": "cas compareandset compareandswap",
     "delete": "delete del remove deleteobject",
     "list": "list range listobjects listobjectsv2",
-    "expire": "expire pexpire touch persist",
+    "expire": "expire redisexpire pexpire touch persist",
     "grant": "grant leasegrant",
     "renew": "renew keepalive leasekeepalive",
     "revoke": "revoke leaserevoke",

@@ -22,7 +22,7 @@ from dscheck.histories.formats.columns.key_value.names import (
     simplify,
     with_value_columns,
 )
-from dscheck.histories.formats.columns.key_value.translation import Details
+from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, Details
 from dscheck.histories.formats.columns.mapping import STORE_ROLES
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
@@ -30,6 +30,7 @@ from dscheck.histories.formats.columns.rows.events import read_event_rows
 from dscheck.histories.formats.columns.rows.operations import build_history, read_operation_rows
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
 from dscheck.histories.formats.columns.status.meanings import Status
+from dscheck.histories.formats.columns.status.refusals import with_conditions
 from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NEVER
@@ -178,7 +179,7 @@ def separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
 
 def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[str, list[Field]]) -> Log:
     # an operation needs its details if it is ok under any reading of the statuses
-    cells = replace(cells, evidence=cells.evidence.recode(lambda one: one._replace(suspected=None)))
+    cells = replace(cells, evidence=cells.evidence.recode(lambda one: one._replace(suspected=None, error="")))
     read_rows = read_event_rows if schema.kind is RowKind.EVENT else read_operation_rows
     operations = read_rows(schema, cells, OutcomeResolver(Reading.LITERAL))
     history, calls = build_history(schema, cells, operations)
@@ -237,9 +238,11 @@ def _finish(log: Log, schema: Schema, cells: Cells) -> Recognised:
     unused = tuple(column for column in schema.unused if column.header not in log.used)
     is_answered = np.zeros(len(cells.lines), np.bool_)
     is_answered[log.returns[log.answered]] = True
+    is_conditional = np.zeros(len(cells.lines), np.bool_)
+    is_conditional[log.returns] = log.mark_arguments(*CONDITIONS)
     evidence = combine(
         lambda said, is_ok: Evidence(Status.OK) if is_ok else said,
-        gather_evidence(schema.table, schema.statuses, unused),
+        with_conditions(schema.table, gather_evidence(schema.table, schema.statuses, unused), is_conditional),
         is_answered,
     )
     renamed = [

@@ -14,20 +14,17 @@ from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.key_value.requests import (
-    CONDITIONS,
     LEASE_FUNCTIONS,
     encode_stored_values,
     parse_count,
     parse_flag,
 )
-from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
-from dscheck.histories.formats.columns.status.meanings import Status, normalise_word
+from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, UNSET, Maps
+from dscheck.histories.formats.columns.status.meanings import LIKELY_REFUSAL, REFUSAL, Status, normalise_word
 from dscheck.histories.history import FAIL, NEVER, OK
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
-_REFUSAL: Final = r"^412\b|precondition.?failed|conditional.?check.?failed|condition.?not.?met|^not.stored$"
-_LIKELY_REFUSAL: Final = r"conflict|already.?exists|mismatch|failed.precondition"
 _NEEDING_A_TARGET: Final = ("expire", "renew", "revoke")
 _HTTP_SUCCESS: Final = r"^20[0146]$"
 _YES: Final = (True, 1, "OK", "ok", "STORED")
@@ -83,15 +80,24 @@ def read_refusals(log: Log) -> None:
 def _read_refusing_statuses(log: Log) -> Mask:
     """Return a mask of the calls whose status or error is a refusal, and make them ok."""
     is_conditional = log.mark_arguments(*CONDITIONS)
-    is_certain = is_conditional & log.mark_statuses(_REFUSAL)
+    is_certain = is_conditional & log.mark_statuses(REFUSAL)
     log.answer(is_certain, "the condition was false")
     needs_target = log.history.calls(*_NEEDING_A_TARGET) | log.mark_arguments("if_present", "if_version")
-    is_missing = needs_target & log.mark_meaning(Status.NOT_FOUND)
+    is_declared = log.mark_meaning(Status.REFUSED)
+    problem = "the call was refused, but has no condition"
+    log.require(
+        is_declared & ~is_conditional & ~needs_target,
+        problem,
+        "name its column, as in {columns=if_match=...}",
+    )
+    is_missing = is_declared | (needs_target & log.mark_meaning(Status.NOT_FOUND))
     log.answer(is_missing)
-    is_likely = log.mark_statuses(_LIKELY_REFUSAL) | log.mark_meaning(Status.NEGATIVE)
+    is_likely = log.mark_statuses(LIKELY_REFUSAL) | log.mark_meaning(Status.NEGATIVE)
     is_likely &= is_conditional & (log.history.outcome == FAIL) & ~log.mark_statuses(r"\b409\b")
     log.answer(is_likely, "the condition was probably false")
-    remedy = f"if not, write precondition_failed; if so, use {format_option('outcomes', 'STATUS=fail')}"
+    remedy = (
+        f"if not, use {format_option('outcomes', 'STATUS=refused')}; if so, write fail in place of refused"
+    )
     log.mark_uncertain(
         "outcome", is_likely, "writes that may have failed although their condition was true", remedy
     )
@@ -127,7 +133,7 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
     fix = "write true or false; if it is a version or the previous value, name the column with {columns=}"
     log.require(rows & ~(yes | no | is_nil), "the result is not understood", fix)
     if not (rows & (replies == 1)).any():
-        is_redis = log.mark_commands("setnx", "expire", "pexpire", "persist")
+        is_redis = log.mark_commands("setnx", "expire", "redisexpire", "pexpire", "persist")
         log.require(rows & (replies == 0) & ~is_redis, "the result 0 may mean success or refusal", fix)
     puts, has_flag = log.history.calls("put"), log.mark_arguments("if_absent", "if_present")
     if (puts & yes).any() and (puts & is_nil).any() and has_flag[puts & is_nil].all():

@@ -5,6 +5,7 @@ A function that takes a column raises HistoryError, before it changes the log, i
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
@@ -17,16 +18,26 @@ from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_ident
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.names import COMMANDS, TTL_UNITS, simplify
+from dscheck.histories.formats.columns.key_value.translation import CONDITIONS
 from dscheck.histories.formats.columns.mapping import list_words
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
 from dscheck.histories.formats.columns.status.meanings import BINARY, normalise_word
 from dscheck.histories.values import NIL, Codes
 
-CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 LEASE_FUNCTIONS: Final = ("grant", "renew", "revoke")
-EXPIRING_COMMANDS: Final = {"setex": "s", "expire": "s", "psetex": "ms", "pexpire": "ms", "leasegrant": "s"}
+EXPIRING_COMMANDS: Final = {
+    "setex": "s",
+    "expire": "s",
+    "redisexpire": "s",
+    "psetex": "ms",
+    "pexpire": "ms",
+    "leasegrant": "s",
+}
 """The commands that need a time to live, with its unit."""
 _COMMAND_UNITS: Final = {**EXPIRING_COMMANDS, "leasekeepalive": "s"}
+_DELETING_COMMANDS: Final = ("expire", "redisexpire", "pexpire")
+"""In Redis, these delete the key if the time is not positive. Elsewhere, 0 means no expiry."""
+_NOT_POSITIVE: Final = re.compile("0|-[0-9]+")
 _MAX_TTL_SECONDS: Final = 10**9
 """A larger number may be the time of expiry instead."""
 
@@ -109,12 +120,18 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
     unit = log.table.roles.units.get(role) if log.is_named(role) else None
     unit = unit or TTL_UNITS.get("".join(list_words(column.header)[-1:]))
     units = log.commands.recode(lambda command: unit or _COMMAND_UNITS.get(command))
-    pairs = combine(lambda cell, unit: (cell, unit) if cell else None, column.cells.recode(_to_text), units)
+    texts = column.cells.recode(_to_text)
+    is_due = texts.map(lambda text: bool(_NOT_POSITIVE.fullmatch(text)), np.bool_)
+    is_due &= log.mark_commands(*_DELETING_COMMANDS)
+    pairs = combine(lambda cell, unit: (cell, unit) if cell else None, texts.replace(is_due, ""), units)
     try:
         codes = log.encode(column.with_cells(pairs), lambda pair: _parse_seconds(*pair))
     except HistoryError as error:
-        error.fix = f"if it is a duration, give the unit, as in {{columns=ttl={column.header}:s}}"
+        give_unit = f"if it is a duration, give the unit, as in {{columns=ttl={column.header}:s}}"
+        error.fix = "if the column has other things too, read the log with a mapping" if unit else give_unit
         raise
+    log.details.deletions += np.flatnonzero(is_due).tolist()
+    log.details.unsure_deletions += np.flatnonzero(is_due & log.mark_commands("expire")).tolist()
     log.require((codes != NIL) & log.mark_arguments(role), "the row has two times to live")
     log.details.arguments.add(role, codes != NIL, codes)
     log.use(column, role)
@@ -179,11 +196,9 @@ def check_requests(log: Log) -> None:
     """Raise HistoryError if a call lacks something that its command needs, or has more than was read."""
     history, has = log.history, log.mark_arguments
     fix = "name its column, as in {columns=ttl=...:s}; then an empty cell means no expiry"
-    log.require(
-        log.mark_commands(*EXPIRING_COMMANDS, "grant", "touch") & ~has("ttl") & (not log.is_named("ttl")),
-        "the row has no time to live",
-        fix,
-    )
+    lacks_ttl = log.mark_commands(*EXPIRING_COMMANDS, "grant", "touch") & ~has("ttl")
+    lacks_ttl[log.details.deletions] = False
+    log.require(lacks_ttl & (not log.is_named("ttl")), "the row has no time to live", fix)
     fix = "name its column: {columns=if_value=...} or {columns=if_match=...}"
     is_cas = log.mark_commands(*COMMANDS["cas"].split())
     log.require(is_cas & ~has(*CONDITIONS), "cas has no condition", fix)

@@ -9,7 +9,17 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from dscheck.histories.alternatives import Change, apply_differences, fail_operations, forget_outcomes
+from dscheck.common.account import Omission
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.histories.alternatives import (
+    Change,
+    apply_differences,
+    fail_operations,
+    forget_outcomes,
+    with_alternatives,
+    with_doubts,
+)
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import OK, Alternative, History, renumber_positions, select_rows
 from dscheck.histories.sources.column import Mask
@@ -17,6 +27,7 @@ from dscheck.histories.values import NIL, Codes, Values
 
 UNSET: Final = NIL + 1
 """In place of a code: the field is left out."""
+CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 _RENAMED: Final = {"head": "get", "cas": "put", "list": "range", "delete_prefix": "delete"}
 _OF_SEVERAL_KEYS: Final = ("list", "watch", "delete_prefix")
 
@@ -28,6 +39,11 @@ class Maps(dict[str, Codes]):
         """Set a field in some of the maps."""
         if rows.any():
             self[name] = np.where(rows, codes, self.get(name, UNSET))
+
+    def mark(self, *names: str) -> Mask:
+        """Return a mask of the maps that have one of these fields; a scalar False if none has."""
+        marked: Mask = np.any([self[name] != UNSET for name in names if name in self], axis=0)
+        return marked
 
     def encode(self, rows: Mask, values: Values) -> Codes:
         """Return the code of each map in `rows`; NIL for the others, and for those without fields."""
@@ -61,6 +77,10 @@ class Details:
     uncertainties: list[Uncertainty] = field(default_factory=list)
     dropped: list[int] = field(default_factory=list)
     """The rows that are no operations, such as an event that is a part of a later row's response."""
+    deletions: list[int] = field(default_factory=list)
+    """The calls of `expire` that delete their key, because its time is 0."""
+    unsure_deletions: list[int] = field(default_factory=list)
+    """Those of them that may instead keep it forever."""
     options: dict[str, Any] = field(default_factory=dict)
     """The options of the data type."""
 
@@ -81,7 +101,19 @@ def translate(plain: History, details: Details) -> History:
             translate_changed = _translate_stricter if one.doubts else _translate_weaker
             one = replace(one, change=as_change(partial(translate_changed, plain, one.change, details)))
         alternatives.append(one)
-    return replace(history, alternatives=tuple(alternatives))
+    translated = replace(history, alternatives=tuple(alternatives))
+    if not (unsure := details.unsure_deletions):
+        return translated
+    persisting = replace(details, deletions=sorted({*details.deletions} - {*unsure}))
+    deletes, persists = (format_option("functions", f"expire={name}") for name in ("redis_expire", "touch"))
+    remedy = f"if it deletes the key, as in Redis, use {deletes}; if it keeps the key forever, use {persists}"
+    what, reason = f"{plural(len(unsure), 'call')} of expire", "a time of 0 or less may mean no expiry"
+    doubt = Omission(what, len(unsure), reason, remedy, may_hide_violation=True)
+    weaker = as_change(partial(_translate_certain, plain, persisting))
+    translated = with_alternatives(
+        translated, Alternative(f"{what}, for which {reason}", remedy, change=weaker)
+    )
+    return with_doubts(translated, [doubt], as_change(partial(_translate, plain, persisting)))
 
 
 def _breaks_ranges(plain: History, other: History) -> bool:
@@ -123,16 +155,23 @@ def _translate(plain: History, details: Details) -> History:
     false = values.code(False)
     results.add("value", plain.calls("get") & (results.get("exists", UNSET) == UNSET), plain.result)
     is_negative = (plain.result == false) & (results.get("succeeded", UNSET) == UNSET)
-    results.add("succeeded", plain.calls("cas") & is_negative, false)
+    is_conditional = plain.calls("cas") | details.arguments.mark(*CONDITIONS)
+    results.add("succeeded", is_conditional & is_negative, false)
     names = [_RENAMED.get(name, name) for name in plain.functions]
-    functions = tuple(dict.fromkeys(names))
+    functions = tuple(dict.fromkeys([*names, "delete"] if details.deletions else names))
+    function = np.array(list(map(functions.index, names)), np.uint16)[plain.function]
+    arguments = Maps(details.arguments)
+    if details.deletions:
+        is_deletion = np.isin(np.arange(len(plain)), details.deletions)
+        function[is_deletion] = functions.index("delete")
+        arguments.add("if_present", is_deletion, values.code(True))
     result = results.encode(plain.outcome == OK, values)
     history = replace(
         plain,
         functions=functions,
-        function=np.array(list(map(functions.index, names)), np.uint16)[plain.function],
+        function=function,
         key=np.where(details.arguments.get("prefix", UNSET) == UNSET, plain.key, NIL),
-        argument=details.arguments.encode(np.ones(len(plain), np.bool_), values),
+        argument=arguments.encode(np.ones(len(plain), np.bool_), values),
         result=np.where(plain.calls("delete") & is_negative & (result == NIL), false, result),
         hints={**plain.hints, "datatype": "versioned-kv", **details.options},
         alternatives=(),

@@ -12,7 +12,7 @@ import numpy.typing as npt
 
 from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.fields import Rows, check_rows, zip_columns
+from dscheck.histories.formats.columns.fields import Rows, check_rows, count_groups, group_rows, zip_columns
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema
@@ -20,6 +20,7 @@ from dscheck.histories.formats.columns.parsing.times import Times
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, Step
 from dscheck.histories.formats.columns.status.resolution import Case, OutcomeResolver, Reading
 from dscheck.histories.history import INFO, NEVER, OK, History, MicroOperations
+from dscheck.histories.retries import group_attempts
 from dscheck.histories.simultaneous_calls import sort_calls
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes
@@ -59,7 +60,34 @@ def read_operation_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver)
         check_rows(starts == NEVER, schema.table.lines, "the row has no invocation time")
         returned = ends != NEVER
     resolved = resolve_calls(cells, cells.functions, rows, cells.evidence, returned, resolver)
+    if schema.table.has("call") and schema.intervals is not None and cells.steps is None:
+        return _merge_retries(schema, cells, resolved, *schema.intervals)
     return Operations(rows, rows, resolved, schema.intervals, steps=cells.steps)
+
+
+def _merge_retries(
+    schema: Schema, cells: Cells, resolved: Resolved, starts: Times, ends: Times
+) -> Operations:
+    """Make one operation of the equal calls that have one id, except for reads."""
+    column, rows = schema.table.fields["call"], np.arange(len(starts))
+    is_alone = ~column.filled | cells.functions.mark(lambda function: function.is_read_only)
+    call = [
+        np.unique(codes, return_inverse=True)[1]
+        for codes in (resolved.names.codes, cells.key, cells.argument)
+    ]
+    scope = [np.where(is_alone, len(rows) + rows, column.cells.codes)]
+    if cells.process is not None and count_groups(*scope, *call) > count_groups(*scope):
+        scope.append(np.unique(cells.process, return_inverse=True)[1])  # each process counts its own requests
+    ids, _ = group_rows(*scope)
+    first, decisive = group_attempts(ids, resolved.outcome, starts, ends)
+    differs = np.any([codes != codes[first] for codes in call], axis=0)
+    check_rows(
+        differs, schema.table.lines, f"another call has the same {column.header}", "leave out {columns=call=}"
+    )
+    rows = rows[first == rows]
+    ended = decisive[rows]
+    merged = Resolved(resolved.names.take(rows), resolved.outcome[ended], resolved.result[ended])
+    return Operations(rows, first, merged, (starts[rows], ends[ended]))
 
 
 def resolve_calls(

@@ -4,18 +4,25 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
+from functools import partial
 from heapq import heappop, heappush
 from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.account import Account
+from dscheck.common.account import Account, Omission
+from dscheck.common.formatting import plural
+from dscheck.histories.alternatives import apply_differences, with_doubts
+from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
-from dscheck.histories.history import INFO, History
+from dscheck.histories.history import INFO, NEVER, History
+from dscheck.histories.values import Codes
 from dscheck.specifications.meanings import match_functions
 
 _ASSUMPTION: Final = "a call that overlaps another of its process is in a session of its own (PROCESS#2, ...)"
+_SEVERAL: Final = 3
+_MOST: Final = 0.75
 
 
 def _get_intervals(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
@@ -32,6 +39,34 @@ def has_overlaps(history: History) -> bool:
     before, after = order[:-1], order[1:]
     is_pending = (history.outcome[before] != INFO) & (ends[before] > starts[after])
     return bool((is_pending & (history.process[before] == history.process[after])).any())
+
+
+def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> History:
+    """Add a doubt if most calls overlap the next of their process, as when an end is read as a duration.
+
+    Args:
+        process: the processes before `split_processes`.
+        remedy: how to say that the calls do overlap.
+    """
+    starts, ends = history.invoke_time, history.return_time
+    if starts is None or ends is None or np.array_equal(process, history.process):
+        return history
+    order = np.argsort(process, kind="stable")
+    is_pair = (process[order[:-1]] == process[order[1:]]) & (ends[order[:-1]] != NEVER)
+    before, after = order[:-1][is_pair], order[1:][is_pair]
+    count = int((ends[before] > starts[after]).sum())
+    if count < max(_SEVERAL, _MOST * len(before)):
+        return history
+    clipped = ends.copy()
+    clipped[before] = np.minimum(ends[before], starts[after])
+    invoked, returned = positions(starts, clipped)
+    sequential = replace(history, invoked=invoked, returned=returned, return_time=clipped)
+    reason = "each overlaps the next call of its process, so the times may be misread"
+    remedy = (
+        f"check which times are ends and which are durations, and their units; if they are right, {remedy}"
+    )
+    doubt = Omission(f"the ends of {plural(count, 'call')}", count, reason, remedy, may_hide_violation=True)
+    return with_doubts(history, [doubt], partial(apply_differences, history, lambda: sequential))
 
 
 def split_processes(history: History) -> History:

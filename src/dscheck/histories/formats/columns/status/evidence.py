@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -22,6 +23,7 @@ from dscheck.histories.formats.columns.status.meanings import (
     BINARY,
     ERROR_TEXT,
     PLAINLY_MISSING,
+    REFUSAL,
     ZEROS,
     Status,
     are_codes,
@@ -35,6 +37,7 @@ from dscheck.histories.formats.columns.status.meanings import (
     normalise_word,
     split_words,
 )
+from dscheck.histories.formats.columns.status.refusals import with_possible_refusals
 from dscheck.histories.formats.columns.status.resolution import Evidence, SuspectedStatus
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.not_found import is_not_found_error
@@ -173,7 +176,7 @@ def _find_declared(table: Table) -> Column:
 
 def _merge_error(outcome: Status | None, error: Status | None) -> Status | None:
     """Merge an outcome and an error. The error overrides a success, and refines a vague status."""
-    if error is None or outcome in (Status.FAILED, Status.NOT_FOUND):
+    if error is None or outcome in (Status.FAILED, Status.NOT_FOUND, Status.REFUSED):
         return outcome
     return outcome if outcome is Status.REJECTED and error is Status.UNKNOWN else error
 
@@ -193,7 +196,9 @@ def _make_status_parser(table: Table, column: Field, *, is_named: bool) -> Calla
 
 
 def _parse_status_or_error(word: str) -> Status | None:
-    if not lookup_status(word) and (ERROR_TEXT.search(word) or is_not_found_error(word)):
+    if not lookup_status(word) and (
+        ERROR_TEXT.search(word) or re.search(REFUSAL, word) or is_not_found_error(word)
+    ):
         return parse_error(word)
     return parse_status(word)
 
@@ -259,7 +264,7 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     for selected, reasons in _iter_explanations(table, rows, unused):
         timed_out[selected] |= reasons == Status.UNKNOWN
         found_nothing[selected] |= reasons == Status.PERHAPS_NOT_FOUND
-    return combine(Evidence, statuses, suspected, timed_out, found_nothing)
+    return with_possible_refusals(table, combine(Evidence, statuses, suspected, timed_out, found_nothing))
 
 
 def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:

@@ -18,6 +18,7 @@ class Status(Enum):
     OK = "ok"
     FAILED = "failed"
     UNKNOWN = "unknown"
+    REFUSED = "the condition was false"
     NOT_FOUND = "nothing found"
     PERHAPS_NOT_FOUND = "unknown (perhaps nothing found)"
     REJECTED = "unknown (perhaps failed)"
@@ -54,6 +55,9 @@ _REJECTION: Final = re.compile(
     r"|\b(lock|lock.wait|statement).time.?out"
 )
 """Includes the codes of HTTP, gRPC and SQLSTATE."""
+REFUSAL: Final = r"^412\b|precondition.?failed|conditional.?check.?failed|condition.?not.?met|^not.stored$"
+"""On a conditional write, it says that the condition was false."""
+LIKELY_REFUSAL: Final = r"conflict|already.?exists|mismatch|failed.precondition"
 REFUSED_CONNECTION: Final = re.compile(r"conn(ection)?.?refused|connectexception")
 """The request did not reach the system, unless the client had tried before."""
 ERROR_TEXT: Final = re.compile(
@@ -91,6 +95,7 @@ _DECLARED: Final = {
     "fail": Status.FAILED,
     "unknown": Status.UNKNOWN,
     "absent": Status.NOT_FOUND,
+    "refused": Status.REFUSED,
 }
 
 
@@ -100,8 +105,8 @@ def split_words(text: str) -> set[str]:
 
 def lookup_declared(cell: Any) -> Status | None:
     """Return the meaning that the option `outcomes` gives to a cell, if any."""
-    outcomes = current_vocabulary().outcomes
-    return _DECLARED.get(outcomes.get(normalise_word(cell), "")) if outcomes else None
+    vocabulary = current_vocabulary()
+    return _DECLARED.get(vocabulary.lookup_outcome(normalise_word(cell))) if vocabulary.outcomes else None
 
 
 def normalise_word(cell: Any) -> str:
@@ -148,6 +153,12 @@ def classify_error(word: str) -> Status | None:
     if REFUSED_CONNECTION.search(word) and not _TIMEOUT.search(word):
         return Status.UNSENT
     return Status.REJECTED if _REJECTION.search(word) else Status.UNKNOWN
+
+
+def is_unknown_error(word: str) -> bool:
+    """Return whether a normalised error is in the system's own words, which say nothing that is known."""
+    is_known = lookup_status(word) or _TIMEOUT.search(word) or word == "nil"
+    return not is_known and classify_error(word) in (Status.UNKNOWN, Status.PERHAPS_NOT_FOUND)
 
 
 def is_code_header(names: Set[str]) -> bool:

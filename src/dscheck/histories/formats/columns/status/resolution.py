@@ -17,6 +17,7 @@ from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, INFO, OK
+from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind
 
 _CERTAIN: Final = {Status.OK: OK, Status.FAILED: FAIL, Status.UNKNOWN: INFO}
@@ -75,6 +76,10 @@ class Evidence(NamedTuple):
     """Whether another cell of an unsuccessful row reports a timeout."""
     found_nothing: bool = False
     """Whether another cell says that nothing was found."""
+    error: str = ""
+    """The pattern of its error, if that may say that a condition was false."""
+    is_conditional: bool = False
+    """Whether it is a conditional write to a `versioned-kv`."""
 
 
 class Case(NamedTuple):
@@ -120,12 +125,12 @@ class OutcomeResolver:
     def iter_omissions(self) -> Iterator[Omission]:
         """Yield the operations that were counted as unknown because they are ambiguous."""
         for (reason, remedy), count in self._ambiguous.items():
-            yield count_omission(
-                count, "outcome", f"{reason}: counted as unknown", remedy=remedy, may_hide=True
-            )
+            yield count_omission(count, "outcome", reason, remedy=remedy, may_hide=True)
 
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
-        status, suspected, timed_out, found_nothing = case.evidence
+        status, suspected, timed_out, found_nothing, _, _ = case.evidence
+        if (refusal := self._resolve_refusal(case, count)) is not None:
+            return refusal
         # an unused column matters if it contradicts a success, or says more than "unknown"
         if suspected and (
             status in (None, Status.OK, Status.UNSTATED)
@@ -144,12 +149,34 @@ class OutcomeResolver:
             return RowOutcome(_CERTAIN[status])
         return self._resolve_ambiguous(status, case, count)
 
+    def _resolve_refusal(self, case: Case, count: int) -> RowOutcome | None:
+        """Return the outcome of a write whose condition was false, or may have been; else None."""
+        evidence, refused = case.evidence, RowOutcome(OK, ImpliedResult(False))
+        is_cas = case.function is not None and case.function.argument is ArgumentKind.OLD_AND_NEW
+        if evidence.status is Status.REFUSED:
+            return refused if is_cas or evidence.is_conditional else RowOutcome(FAIL)
+        if not evidence.error or evidence.timed_out or evidence.status in (None, Status.OK):
+            return None
+        # a plain `cas` that failed claims nothing about its condition, as in Jepsen
+        is_open_cas = is_cas and evidence.status is Status.UNKNOWN and not has_own_functions.get()
+        if not (evidence.is_conditional or is_open_cas):
+            return None
+        has_failed = evidence.status is Status.FAILED
+        yes, no = (
+            format_option("outcomes", f"{evidence.error}={meaning}")
+            for meaning in ("refused", "fail" if has_failed else "unknown")
+        )
+        reason = f"the error {evidence.error} may mean that the condition was false"
+        remedy = f"if it does, use {yes}; if not, use {no}"
+        self._ambiguous[f"{reason}: counted as {'failed' if has_failed else 'unknown'}", remedy] += count
+        return RowOutcome(FAIL if has_failed else INFO) if self.reading is Reading.CAUTIOUS else refused
+
     def _resolve_ambiguous(self, status: Status, case: Case, count: int) -> RowOutcome:
         name, function = case.name, case.function
         is_read = function is not None and function.effect is Effect.READ
         remedy = (
             "write ok, fail or info as the outcome, and null for a read that found nothing, "
-            f"or use {format_option('outcomes', 'STATUS=ok|fail|unknown|absent')}"
+            f"or use {format_option('outcomes', 'STATUS=MEANING')} with ok, fail, unknown, absent or refused"
         )
         if status is Status.UNSTATED:
             reason = f"{name} has no status, but other rows say ok"
@@ -178,7 +205,7 @@ class OutcomeResolver:
 
     def _is_unknown(self, reason: str, remedy: str, count: int) -> bool:
         """Count ambiguous operations, and return whether this reading makes them unknown."""
-        self._ambiguous[reason, remedy] += count
+        self._ambiguous[f"{reason}: counted as unknown", remedy] += count
         return self.reading is Reading.CAUTIOUS
 
 

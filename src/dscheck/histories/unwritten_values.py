@@ -1,0 +1,116 @@
+"""Detect values that were misread: `put(k, s1)` followed by `get(k) -> b's1'` is no violation."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from itertools import product
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from dscheck.histories.alternatives import with_alternative_on_keys
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.history import OK, READ, WRITE, Alternative, History
+from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
+from dscheck.specifications.meanings import meanings
+
+_SAMPLE: Final = 200
+"""The most results that are examined."""
+_SEVERAL: Final = 5
+"""If reads return this many values, and none of them was written, the values were misread in some way."""
+_OPENING: Final = re.compile(r"""['"(\[{<=:\s]""")
+_CLOSING: Final = re.compile(r"""['")\]}>,;\s]|$""")
+_MAX_BOUNDARIES: Final = 12
+_REMEDY: Final = "if reads and writes log a value in different forms, convert it in a mapping"
+
+
+class _Accesses(NamedTuple):
+    written: Codes
+    read: Codes
+    """The results of the successful reads that found something."""
+    keys: Codes
+    """The keys of those reads."""
+
+
+def with_misread_values(history: History) -> History:
+    """Add an alternative if the values that nothing wrote are written ones in another form."""
+    if (accesses := _list_accesses(history)) is None:
+        return history
+    is_unwritten = ~np.isin(accesses.read, accesses.written)
+    if not is_unwritten.any():
+        return history
+    value = history.values.value
+    codes = list(dict.fromkeys(accesses.read[is_unwritten][: 10 * _SAMPLE].tolist()))[:_SAMPLE]
+    results = [one for one in map(_get_stored, map(value, codes)) if one is not None]
+    if _are_written(results, map(value, accesses.written[: 10 * _SAMPLE].tolist())):
+        return history
+    written = [_get_stored(value(code)) for code in np.unique(accesses.written).tolist()]
+    exact = set(map(repr, written))
+    unwritten = [one for one in results if repr(one) not in exact]
+    parts = {str(part) for one in written for part in _iter_scalars(one)}
+    if unwritten and all(not parts.isdisjoint(_iter_contents(one)) for one in unwritten):
+        cause = (
+            f"results such as {shorten_input(str(unwritten[0]))}, which are written values in another form"
+        )
+    elif is_unwritten.all() and len(set(map(repr, unwritten))) >= _SEVERAL and len(unwritten) == len(results):
+        cause = "the form of the values, since no read returns one that was written"
+    else:
+        return history
+    keys = frozenset(accesses.keys[is_unwritten].tolist())
+    return with_alternative_on_keys(history, Alternative(cause, _REMEDY, keys))
+
+
+def _list_accesses(history: History) -> _Accesses | None:
+    """Return None unless reads return what one write has stored, as in a register or a queue."""
+    if (micro := history.micro) is not None:
+        if not micro.kinds <= {READ, WRITE}:
+            return None
+        is_hit = (micro.kind == READ) & (micro.value != NIL) & (history.outcome == OK)[micro.owners()]
+        return _Accesses(micro.value[micro.kind == WRITE], micro.value[is_hit], micro.key[is_hit])
+    declared = meanings(history.functions)
+    reads = [name for name, one in declared.items() if one.result is ResultKind.VALUE_OR_NIL]
+    writes = {name: one for name, one in declared.items() if one.effect is Effect.WRITE}
+    is_queue = any(declared[name].effect is Effect.REMOVE for name in reads)
+    replace_values = all(
+        one.overwrites or one.argument is ArgumentKind.OLD_AND_NEW for one in writes.values()
+    )
+    if not (reads and writes and (is_queue or replace_values)):
+        return None
+    is_hit = history.calls(*reads) & (history.outcome == OK) & (history.result != NIL)
+    written = history.argument[history.calls(*writes)]
+    pairs = history.calls(*(name for name, one in writes.items() if one.argument is ArgumentKind.OLD_AND_NEW))
+    decoded = map(history.values.value, np.unique(history.argument[pairs]).tolist())
+    new = [history.values.code(pair[-1]) for pair in decoded if isinstance(pair, tuple) and pair]
+    return _Accesses(np.append(written, np.array(new, np.int64)), history.result[is_hit], history.key[is_hit])
+
+
+def _get_stored(value: Any) -> Any:
+    """Return the value in an argument or a result of a `versioned-kv`, and any other one as it is."""
+    is_fields = isinstance(value, Mapping) and ("value" in value or "version" in value or "exists" in value)
+    return value.get("value") if is_fields else value
+
+
+def _are_written(results: list[Any], first_writes: Iterator[Any]) -> bool:
+    """Return whether the first writes have these values, which saves decoding all writes."""
+    written = {repr(_get_stored(one)) for one in first_writes}
+    return all(repr(one) in written for one in results)
+
+
+def _iter_scalars(value: Any) -> Iterator[Any]:
+    if isinstance(value, Mapping | tuple | frozenset):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _iter_scalars(item)
+    elif isinstance(value, bytes):
+        yield value.decode(errors="replace")
+    elif value is not None:
+        yield value
+
+
+def _iter_contents(result: Any) -> Iterator[str]:
+    """Yield the texts that a wrapper may enclose: `s1` for `Some(s1)`, `b's1'` or `["k", "s1"]`."""
+    for text in map(str, _iter_scalars(result)):
+        starts = [0, *(match.end() for match in _OPENING.finditer(text))][:_MAX_BOUNDARIES]
+        ends = [match.start() for match in _CLOSING.finditer(text)][-_MAX_BOUNDARIES:]
+        yield from (text[start:end] for start, end in product(starts, ends) if start < end)

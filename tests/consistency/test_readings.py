@@ -1,0 +1,243 @@
+"""A guess decides no verdict, and following the advice settles it."""
+
+import re
+import shlex
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+import pytest
+
+from command import dscheck
+from consistency.test_alternatives import stale_reads
+from dscheck import Op, Verdict, mapping, read, verify
+from dscheck.common.account import Omission
+from dscheck.histories.alternatives import forget_outcomes, with_doubts
+from dscheck.histories.history import Alternative
+from dscheck.specifications.functions import ResultKind, reader, writer
+from dscheck.specifications.specification import REFUSED, Specification
+
+HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
+
+
+def write_table(folder, header, *rows):
+    """Write rows that run one after another, with their times."""
+    lines = [f"{row},{1777888800000 + 2000 * at},{1777888800004 + 2000 * at}" for at, row in enumerate(rows)]
+    path = folder / "log.csv"
+    path.write_text("\n".join([f"{header},start_ms,end_ms", *lines, ""]))
+    return path
+
+
+def follow_advice(path, *options):
+    """Return the exit code with each option that the undecided report recommends, except the general ones."""
+
+    run = partial(dscheck, "verify", path, *options)
+    first = run()
+    assert first.exit_code == 3, first.output
+    advice = dict.fromkeys(re.findall(r"use (--(?!allow)[a-z-]+ (?:'[^']*'|[^\s;]+))", first.output))
+    return [run(*shlex.split(option)).exit_code for option in advice]
+
+
+def forgetting(history, row):
+    return Alternative(f"row {row}", change=partial(forget_outcomes, np.arange(len(history)) == row))
+
+
+def test_two_guesses_may_explain_violations_only_together():
+    history = stale_reads("x", "y")
+    alone = verify(replace(history, alternatives=(forgetting(history, 2),)))
+    [anomaly] = alone.level_result("linearizable").anomalies
+    assert set(anomaly.witness.operations) <= {3, 4, 5}
+    together = verify(replace(history, alternatives=(forgetting(history, 2), forgetting(history, 5))))
+    assert together.sentence().endswith("may be due to row 2 together with row 5")
+
+
+def test_only_the_doubt_whose_reading_disagrees_remains():
+    history = stale_reads()
+    for name, result in (("harmless", 2), ("harmful", 1)):
+        doubt = Omission(name, 1, "ambiguous", may_hide_violation=True)
+        results = np.where(history.calls("read"), result, history.result)
+        history = with_doubts(history, [doubt], partial(replace, result=results))
+    assert [doubt.reason for doubt in verify(history).account.doubts] == [
+        "a violation may be hidden in harmful (ambiguous)"
+    ]
+
+
+def test_the_former_fields_are_views_of_the_alternatives():
+    history = stale_reads("x")
+    doubt = Omission("a guess", 1, "ambiguous", may_hide_violation=True)
+    history = with_doubts(replace(history, alternatives=(forgetting(history, 2),)), [doubt], lambda one: one)
+    assert history.other_readings.omissions == (doubt,)
+    assert history.suspects[0].reading().outcome[2] != history.outcome[2]
+    assert verify(replace(history, suspects=history.suspects)).verdict is UNDECIDED
+    assert verify(replace(history, suspects=())).verdict is VIOLATED
+    assert replace(history, other_readings=None).other_readings is None
+
+
+CONDITIONAL = "client,op,key,value,expected_version,version,status,error"
+
+
+def list_conditional_writes(expected, status, error):
+    first = ("a,put,k,v1,,1,ok,", "a,put,k,v2,1,2,ok,")
+    return (*first, f"b,put,k,v3,{expected},,{status},{error}", "a,get,k,v2,,2,ok,")
+
+
+@mapping(datatype="versioned-kv", time_unit="ms")
+def conditional(row):
+    call = {"process": row["client"], "key": row["key"], "outcome": row["status"], "error": row.get("error")}
+    call |= {"invoked": row["start_ms"], "returned": row["end_ms"]}
+    if row["op"] == "get":
+        return Op("get", None, {"value": row["value"], "version": row["version"]}, **call)
+    argument = {"value": row["value"], "if_version": row.get("expected_version")}
+    return Op("put", argument, {"version": row.get("version")}, **call)
+
+
+@pytest.mark.parametrize("options", [{}, {"mapping": conditional}], ids=["table", "mapping"])
+@pytest.mark.parametrize(
+    ("status", "error", "if_true"),
+    [
+        ("error", "BadVersion", UNDECIDED),
+        ("fail", "wrong last sequence: 2", UNDECIDED),
+        ("error", "version mismatch", UNDECIDED),
+        ("error", "PreconditionFailed", VIOLATED),
+        ("error", "request timed out", HOLDS),
+    ],
+)
+def test_the_error_of_a_conditional_write_may_be_a_refusal(tmp_path, options, status, error, if_true):
+    for expected, verdict in ((1, HOLDS), (2, if_true)):
+        path = write_table(tmp_path, CONDITIONAL, *list_conditional_writes(expected, status, error))
+        assert verify(path, **options).verdict is verdict
+
+
+@pytest.mark.parametrize("error", ["BadVersion", "wrong last sequence: 12", "key 'k' isn't at [rev=2]?"])
+def test_the_advice_for_an_unknown_error_settles_it(tmp_path, error):
+    assert follow_advice(write_table(tmp_path, CONDITIONAL, *list_conditional_writes(2, "error", error))) == [
+        1,
+        0,
+    ]
+
+
+def test_the_unknown_error_of_a_plain_cas_may_be_a_refusal(tmp_path):
+    rows = ("a,write,1,", 'b,cas,"[1, 2]",Nope', "a,read,1,")
+    assert follow_advice(write_table(tmp_path, "client,op,value,error", *rows)) == [1, 0]
+
+
+@pytest.mark.parametrize(("last", "verdict"), [("v3,c07e55b1", VIOLATED), ("v2,41ab07de", UNDECIDED)])
+def test_a_write_in_a_log_without_refusals_succeeded_or_was_refused(tmp_path, last, verdict):
+    value, etag = last.split(",")
+    writes = ("a,put,k,v1,,9f2c61aa,ok", "a,put,k,v2,9f2c61aa,41ab07de,ok", "b,put,k,v3,9f2c61aa,c07e55b1,ok")
+    path = write_table(
+        tmp_path, "client,op,key,value,if_match,etag,status", *writes, f"a,get,k,{value},,{etag},ok"
+    )
+    assert verify(path).verdict is verdict
+
+
+@pytest.mark.parametrize("time", ["0", "-1", "-5"])
+@pytest.mark.parametrize(("found", "exit_codes"), [("v", [1, 0]), ("", [0, 1])])
+def test_expire_without_a_positive_time_deletes_or_persists(tmp_path, time, found, exit_codes):
+    rows = ("a,SET,j,v,100,OK", "a,SET,k,v,,OK", "b,GET,k,,,v", f"a,EXPIRE,k,,{time},1", f"b,GET,k,,,{found}")
+    path = write_table(tmp_path, "client,cmd,key,value,ex,reply", *rows)
+    if time != "-5":  # no other store takes that for no expiry
+        assert follow_advice(path, "--columns", "ttl=ex:s") == exit_codes
+    assert verify(path, columns="ttl=ex:s", functions="expire=pexpire").exit_code == exit_codes[0]
+
+
+def test_advice_on_a_time_to_live_does_not_repeat_the_option(tmp_path):
+    rows = ("1,SET,k,first,OK", "1,EXPIRE,k,10,1", "1,GET,k,,first")
+    with pytest.raises(Exception, match="read the log with a mapping"):
+        read(write_table(tmp_path, "conn,command,key,arg,reply", *rows), columns="ttl=arg:s")
+
+
+def test_a_tag_of_digits_may_be_no_counter(tmp_path):
+    rows = [f"a,{op},k,v{at},{tag},200" for at, tag in enumerate((812, 456, 812)) for op in ("PUT", "GET")]
+    assert follow_advice(write_table(tmp_path, "client,op,key,value,etag,status", *rows)) == [1, 0]
+
+
+def test_a_counter_may_restart_after_a_deletion(tmp_path):
+    rows = ("a,PUT,k,v,1,200", "a,DELETE,k,,,204", "a,PUT,k,w,1,200", "a,GET,k,w,1,200")
+    assert verify(write_table(tmp_path, "client,op,key,value,etag,status", *rows)).verdict is HOLDS
+
+
+@pytest.mark.parametrize(
+    ("header", "write", "usual", "weak"),
+    [
+        ("at_revision", "", "", "1"),
+        ("mode", "", "strong", "eventual"),
+        ("consistency_level", "quorum", "quorum", "one"),
+        ("stale", "", "false", "true"),
+    ],
+)
+def test_a_cell_of_reads_may_select_a_past_version_or_a_weaker_level(tmp_path, header, write, usual, weak):
+    rows = (f"a,put,k,v,{write}", f"a,put,k,w,{write}", f"b,get,k,w,{usual}", f"b,get,k,v,{weak}")
+    path = write_table(tmp_path, f"client,op,key,value,{header}", *rows)
+    assert f"may be due to the unused column {header}" in verify(path).sentence()
+    assert verify(path, ignore=header).verdict is VIOLATED
+
+
+@pytest.mark.parametrize("form", ["b'{}'", "Some({})", '"[""k"", ""{}""]"', "value={}"])
+def test_a_written_value_in_a_wrapper_is_no_violation(tmp_path, form):
+    path = write_table(tmp_path, "client,op,key,value", "a,put,k,s1", f"b,get,k,{form.format('s1')}")
+    assert "written values in another form" in verify(path).sentence()
+    path = write_table(tmp_path, "client,op,key,value", "a,put,k,s1", f"b,get,k,{form.format('s12')}")
+    assert verify(path).verdict is VIOLATED
+
+
+def test_values_were_misread_if_no_read_returns_a_written_one(tmp_path):
+    rows = [row for at in range(5) for row in (f"a,put,k,s{at}", f"b,get,k,x{f's{at}'.encode().hex()}")]
+    assert "no read returns one" in verify(write_table(tmp_path, "client,op,key,value", *rows)).sentence()
+
+
+@pytest.mark.parametrize(
+    ("first", "total", "exit_codes"), [("ok", 7, [0, 1]), ("timeout", 12, [1, 0])], ids=["once", "twice"]
+)
+def test_a_request_id_that_occurs_twice_may_be_one_call(tmp_path, first, total, exit_codes):
+    rows = ("a,add,2,ok,r1", f"a,add,5,{first},r2", "a,add,5,ok,r2", f"b,read,{total},ok,r3")
+    assert follow_advice(write_table(tmp_path, "client,op,value,status,request_id", *rows)) == exit_codes
+
+
+@pytest.mark.parametrize(("found", "verdict"), [(4, HOLDS), (1, UNDECIDED)])
+def test_calls_that_overlap_throughout_may_have_misread_times(found, verdict):
+    calls = [*(("write", value) for value in range(5)), ("read", found)]
+    records = [{"op": op, "value": value, "sent": 100 + 10 * at} for at, (op, value) in enumerate(calls)]
+
+    def check(**process):
+        @mapping(time_unit="ms", duration_unit="ms")
+        def convert(row):  # the end is given as the duration
+            return Op(row["op"], value=row["value"], invoked=row["sent"], duration=row["sent"] + 4, **process)
+
+        return verify(records, mapping=convert).verdict
+
+    assert (check(process="a"), check()) == (verdict, HOLDS)
+
+
+class Swap(Specification):
+    name = "swap"
+    declarations = (writer("add"), reader("get"))
+
+    def initial(self):
+        return None
+
+    def step(self, state, call):
+        if not call.returned(state):
+            return REFUSED
+        return call.argument if call.function == "add" else state
+
+
+class DeclaredSwap(Swap):
+    declarations = (writer("add", result=ResultKind.VALUE), reader("get"))
+
+
+class Store(Swap):
+    def step(self, state, call):
+        if call.function == "add":
+            return call.argument if call.returned(None) else REFUSED
+        return super().step(state, call)
+
+
+@pytest.mark.parametrize(("model", "verdict"), [(Swap, UNDECIDED), (DeclaredSwap, VIOLATED), (Store, HOLDS)])
+def test_an_echo_may_be_a_wrong_result_if_the_specification_can_return_it(tmp_path, model, verdict):
+    path = tmp_path / "run.jsonl"
+    path.write_text(
+        '{"process": 0, "f": "add", "argument": 1, "result": 1, "call": 1, "return": 2}\n'
+        '{"process": 0, "f": "get", "result": 1, "call": 3, "return": 4}\n'
+    )
+    assert verify(path, model=model()).verdict is verdict
