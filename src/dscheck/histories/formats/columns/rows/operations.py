@@ -78,12 +78,8 @@ def _merge_retries(
     scope = [np.where(is_alone, len(rows) + rows, column.cells.codes)]
     if cells.process is not None and count_groups(*scope, *call) > count_groups(*scope):
         scope.append(np.unique(cells.process, return_inverse=True)[1])  # each process counts its own requests
-    ids, _ = group_rows(*scope)
+    ids, _ = group_rows(*scope, *call)
     first, decisive = group_attempts(ids, resolved.outcome, starts, ends)
-    differs = np.any([codes != codes[first] for codes in call], axis=0)
-    check_rows(
-        differs, schema.table.lines, f"another call has the same {column.header}", "leave out {columns=call=}"
-    )
     rows = rows[first == rows]
     ended = decisive[rows]
     merged = Resolved(resolved.names.take(rows), resolved.outcome[ended], resolved.result[ended])
