@@ -74,6 +74,10 @@ def test_two_durations_that_grow_together_are_no_times(tmp_path):
     assert check(tmp_path, records).exit_code == 0
 
 
+def test_a_field_of_nothing_but_nan_is_no_duration(tmp_path):
+    assert check(tmp_path, timed({**call, "took_ms": float("nan")} for call in list_calls())).exit_code == 0
+
+
 def test_calls_of_a_client_that_overlap_throughout_are_a_question(tmp_path):
     records = [{**one, "end_ms": one["end_ms"] + 900} for one in timed(list_calls(is_stale=True))]
     assert asks(check(tmp_path, records), "Most calls overlap")
@@ -233,6 +237,21 @@ def test_a_log_with_etags_is_a_versioned_store(tmp_path, status, exit_code):
 def test_a_refusal_of_the_right_version_is_a_violation(tmp_path):
     rows = [*list_replacements(412), "put,k,v4,41ab,,412"]
     assert check(tmp_path, parse_rows("value if_match etag status", rows)).exit_code == 1
+
+
+@pytest.mark.parametrize(
+    ("header", "success", "refusal"),
+    [
+        ("status", "ok", "CAS_MISMATCH"),
+        ("status", "ok", "refused"),
+        ("ok", "true", "false"),
+        ("error", "", "Stale"),
+    ],
+)
+def test_what_may_be_a_refusal_of_the_right_version_does_not_hold(tmp_path, header, success, refusal):
+    rows = [f"{row},{success}" for row in ("put,k,v1,,1", "put,k,v2,1,2", "get,k,v2,,2")]
+    records = parse_rows(f"value expected_version version {header}", [*rows, f"put,k,v3,2,,{refusal}"])
+    assert check(tmp_path, records).exit_code == 3
 
 
 @pytest.mark.parametrize(("status", "exit_code"), [(412, 0), (200, 1)])

@@ -114,7 +114,7 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
             guesses.outcomes[text] = "unknown"
         elif (
             REFUSED_CONNECTION.search(word)
-            or _TURNED_AWAY.search(word)
+            or (_TURNED_AWAY.search(word) and not guesses.store)  # which may have refused a condition
             or (is_code and word == _ECONNREFUSED)
         ):
             guesses.outcomes[text] = "fail"

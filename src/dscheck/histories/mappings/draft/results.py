@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Effect
@@ -84,11 +85,19 @@ def _find_placeholder(guesses: Guesses, foreign: set[str]) -> str:
     for (name, _, row), key_text, (start, _) in operations:
         function = guesses.meanings.get(name)
         may_be_absent = key_text in emptied or not first_ends.get(key_text, inf) < start
-        if function and function.may_find_nothing and may_be_absent:
+        if function and function.may_find_nothing and may_be_absent and not _has_failed(guesses, row):
             for result in _read_cell(guesses.results.get(name), row, as_items=False):
                 if result in foreign:
                     return result
     return ""
+
+
+def _has_failed(guesses: Guesses, row: int) -> bool:
+    if guesses.reply:
+        return guesses.reply.marker.texts[row] in guesses.reply.failures
+    outcome = guesses.roles.get("outcome")
+    text = outcome.texts[row] if outcome else ""
+    return is_unsuccessful(guesses.outcomes.get(text, text))
 
 
 def find_wrapped(texts: Iterable[str], values: set[str]) -> tuple[str, str] | None:

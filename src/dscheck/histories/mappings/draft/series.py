@@ -173,7 +173,8 @@ def _list_units(field: Field) -> tuple[str, ...]:
 def _parse_numbers(texts: Sequence[str]) -> Numbers | None:
     with suppress(ValueError):
         numbers = np.array([float(text or "nan") for text in texts])
-        return numbers if np.abs(np.nan_to_num(numbers)).max() < 2**63 else None
+        is_valid = not np.isnan(numbers).all() and np.abs(np.nan_to_num(numbers)).max() < 2**63
+        return numbers if is_valid else None
     return None
 
 

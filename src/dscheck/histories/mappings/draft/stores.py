@@ -415,8 +415,8 @@ class _Explanation:
         advice = "Give a refusal as result['succeeded'] = False, with the outcome 'ok'."
         if rows and not (has_flags or has_refusals or self._has_http_statuses()):
             self._guesses.unanswered.append(f"What shows that a write was refused? {advice}")
-        if missing := [word for word, status in statuses.items() if status is Status.NOT_FOUND]:
-            self._guesses.unanswered.append(f"Was a write with the status {missing[0]} refused? {advice}")
+        if vague := [word for word, one in statuses.items() if one in (Status.NOT_FOUND, Status.NEGATIVE)]:
+            self._guesses.unanswered.append(f"Was a write with the status {vague[0]} refused? {advice}")
 
     def _ask_about_other_fields(self) -> None:
         """Add a line to fill for each field that only some functions have, such as an unusual condition."""

@@ -267,6 +267,12 @@ class _Writer:
         outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), False)'
         if self._roles.get("error") is self._roles["outcome"]:  # a new message may be a timeout
             return [outcome, f"error=None if {is_blank} or str(status) in OUTCOMES else status"]
+        if self._guesses.store:  # as an error, a word such as BadVersion may be a refusal
+            error = self._write_optional(self._roles["error"]) if "error" in self._roles else "None"
+            return [
+                outcome,
+                f'error=status if OUTCOMES.get(str(status), "failure") == "failure" else {error}',
+            ]
         return [outcome, *self._list_keywords(["error"])]
 
     def _iter_operation(self) -> Iterator[str]:
