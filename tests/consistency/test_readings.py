@@ -233,10 +233,14 @@ class Store(Swap):
         return super().step(state, call)
 
 
-@pytest.mark.parametrize(("model", "verdict"), [(Swap, UNDECIDED), (DeclaredSwap, VIOLATED), (Store, HOLDS)])
-def test_an_echo_may_be_a_wrong_result_if_the_specification_can_return_it(tmp_path, model, verdict):
+@pytest.mark.parametrize(
+    ("model", "header", "verdict"),
+    [(Swap, "", UNDECIDED), (DeclaredSwap, '{"dscheck": 1, "exact": true}\n', VIOLATED), (Store, "", HOLDS)],
+)
+def test_an_echo_may_be_a_wrong_result_if_the_specification_can_return_it(tmp_path, model, header, verdict):
     path = tmp_path / "run.jsonl"
     path.write_text(
+        f"{header}"
         '{"process": 0, "f": "add", "argument": 1, "result": 1, "call": 1, "return": 2}\n'
         '{"process": 0, "f": "get", "result": 1, "call": 3, "return": 4}\n'
     )

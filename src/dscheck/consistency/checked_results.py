@@ -63,8 +63,10 @@ def iter_echo_readings(state: Interpretation) -> Iterator[Reading]:
     for call in (build_call(recorded, row, model) for row in rows):
         if _needs_result(model, call) or _needs_result(model, call, is_repeated=True):
             reason = "equal to the argument, and so read as acknowledgements"
-            declare = f"declare {call.function} with result=ResultKind.VALUE"
-            remedy = f"if they are results, {declare}; if not, record null"
+            remedy = (
+                f"if they are results, declare {call.function} with result=ResultKind.VALUE, and begin the "
+                'file with {"dscheck": 1, "exact": true}; if not, record null'
+            )
             count = int(history.echoed.sum())
             doubt = Omission(f"results of {call.function}", count, reason, remedy, may_hide_violation=True)
             yield Reading(reason, remedy, _with_recorded_results, (doubt,))

@@ -20,7 +20,7 @@ from dscheck.consistency.interpretation.success_words import is_acknowledgement
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import COMPOUND, NIL, Codes
-from dscheck.specifications.catalogue import SPECIFICATIONS, is_own
+from dscheck.specifications.catalogue import SPECIFICATIONS
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.key_value import KeyValue
 from dscheck.specifications.meanings import PUTS_AND_TAKES, declared_functions
@@ -63,11 +63,6 @@ def normalise_results(
     if keeps_acknowledgements:
         kinds = {name: kind for name, kind in kinds.items() if kind is not ResultKind.ACKNOWLEDGEMENT}
         history = restore_echoes(history)
-    elif history.echoed is not None and is_own(specification):
-        with_results = declared_functions(specification).keys() - kinds.keys()
-        is_result = history.echoed & history.calls(*with_results)
-        restored = restore_echoes(replace(history, echoed=is_result))
-        history = replace(restored, echoed=history.echoed & ~is_result)
     if not kinds:
         return history, ()
     data_type = get_exact_type(specification)
