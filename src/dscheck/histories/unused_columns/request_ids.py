@@ -20,7 +20,7 @@ def find_retries(sample: Sample, topic: Topic) -> Iterator[Tie]:
     history = sample.history
     if topic not in (Topic.UNKNOWN, Topic.CONTEXT) or sample.is_boolean or history.micro is not None:
         return
-    if len(sample.cells) < 2 or len(np.unique(sample.codes)) == len(history):
+    if len(sample.cells) < 2 or np.bincount(sample.codes).max() < 2 or _is_shared_by_other_calls(sample):
         return
     is_set = ~sample.mark(set(filter(is_default, collect_cells(sample.rows))))
     is_write = is_set & ~history.calls(*select_names(history.functions, lambda one: one.is_read_only))
@@ -40,3 +40,10 @@ def find_retries(sample: Sample, topic: Topic) -> Iterator[Tie]:
                 )
                 yield Tie(phrase=phrase, role="call", cleared_by=merge, explained_by=merge)
             return
+
+
+def _is_shared_by_other_calls(sample: Sample) -> bool:
+    """Return whether one process has the same cell on different calls. That spares a pass over all rows."""
+    rows = [row for row in sample.filled if not is_default(row.cell)]
+    ids = {(row.cell, row.call.process) for row in rows}
+    return len({(row.cell, row.call.process, row.call.function, row.call.key) for row in rows}) > len(ids)
