@@ -61,7 +61,8 @@ def test_step_agrees_with_the_checker(part: str, versions: str, tmp_path: Path) 
 def test_both_guess_the_same_kind_of_versions(tag: Any, tmp_path: Path) -> None:
     reuse = ("put", "a", 1, {"version": tag}), ("delete", "a", None, 1), ("put", "a", 2, {"version": tag})
     path = write_calls(tmp_path, *reuse)
-    assert verify(path, model=Stepped()).verdict is verify(path, model="versioned-kv").verdict
+    guessed = verify(path, model="versioned-kv", allow_vacuous=True)
+    assert verify(path, model=Stepped()).verdict is guessed.verdict
 
 
 def check_sequential(path: Path, level: str = "sequentially-consistent") -> str:

@@ -11,6 +11,7 @@ from typing import Final
 import numpy as np
 
 from dscheck.histories.alternatives import forget_outcomes
+from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.unused_columns.headers import Topic
 from dscheck.histories.unused_columns.redundancy import extract_template
 from dscheck.histories.unused_columns.sample import (
@@ -148,6 +149,8 @@ def find_read_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
     options = collect_cells(row for row in reads if not row.call.is_negative and row.cell != row.call.value)
     rows = [row for row in reads if row.cell in options - of_writes]
     if not rows or len(of_writes) != 1 or topic.is_descriptive or topic is Topic.PRESENCE:
+        return
+    if topic is Topic.UNKNOWN and not sample.is_boolean and all(map(lookup_status, sample.cells)):
         return
     is_choice = of_writes <= collect_cells(reads) and len(sample.cells) <= _SEVERAL
     if not (is_choice or all(map(is_default, of_writes))):  # it restates the function

@@ -160,9 +160,8 @@ def read_exact_table(
         raise HistoryError("a ttl needs times with a unit", fix='give it, as in @mapping(time_unit="ms")')
     if "watch" in table.calls.names and _has_argument_field(table, "stream"):
         schema, parsed = separate_watches(schema, parsed)
-    if not has_own_functions.get() and (
-        datatype == "versioned-kv" or _has_argument_field(table, *CONDITIONS)
-    ):
+    is_store = datatype == "versioned-kv" or (datatype is None and _has_argument_field(table, *CONDITIONS))
+    if is_store and not has_own_functions.get():
         evidence = with_conditions(schema.table, parsed.evidence, mark_conditions(schema.table))
         parsed = replace(parsed, evidence=evidence)
     return _read_cells(table, 0, schema, parsed)
