@@ -207,6 +207,12 @@ def test_a_duration_that_neither_its_name_nor_the_data_confirm_is_a_question(tmp
     assert asks(check(tmp_path, records), question)
 
 
+@pytest.mark.parametrize(("size", "exit_code"), [(2, 1), (7, 3)])
+def test_the_length_of_the_result_is_no_option_of_a_read(tmp_path, size, exit_code):
+    calls = [{**call, "n": size if call["op"] == "get" else 0} for call in list_calls(is_stale=True)]
+    assert check(tmp_path, timed(calls)).exit_code == exit_code
+
+
 def parse_rows(header, rows):
     names = ["op", "key", *header.split()]
     return timed(

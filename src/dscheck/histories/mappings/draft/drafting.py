@@ -14,7 +14,7 @@ from dscheck.histories.mappings.draft.keys import guess_key, is_crossed_by_value
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
 from dscheck.histories.mappings.draft.queues import check_queue_order, check_stack_order, guess_queue
 from dscheck.histories.mappings.draft.records import check_other_records, check_repeated_calls
-from dscheck.histories.mappings.draft.results import check_results
+from dscheck.histories.mappings.draft.results import check_results, has_failed
 from dscheck.histories.mappings.draft.sample import Field, determines, take_sample
 from dscheck.histories.mappings.draft.stores import explain_store, find_store
 from dscheck.histories.mappings.draft.values import guess_condition, guess_values, split_argument_lists
@@ -76,7 +76,7 @@ def _try_code(code: str, values: Sequence[Any]) -> list[str]:
 
 
 def _guess_copies(guesses: Guesses) -> None:
-    """Find the fields that equal the function or the argument, or that are another name of the client."""
+    """Find the fields that only repeat the function, the argument, the client or the size of the result."""
     rows, process = guesses.calls, guesses.roles.get("process")
     sources = [guesses.roles.get("function"), *guesses.arguments.values()]
     originals = [source.at(rows) for source in sources if isinstance(source, Field)]
@@ -84,10 +84,21 @@ def _guess_copies(guesses: Guesses) -> None:
         texts = field.at(rows)
         if field.is_group or len(set(texts)) < 2 or not all(texts):
             continue
-        if texts in originals or (
-            process and _correspond(texts, process.at(rows)) and is_crossed_by_values(field, guesses)
-        ):
+        is_client = process and _correspond(texts, process.at(rows)) and is_crossed_by_values(field, guesses)
+        if texts in originals or is_client or _is_size_of_result(field, guesses):
             guesses.copies.append(field)
+
+
+def _is_size_of_result(field: Field, guesses: Guesses) -> bool:
+    """Return whether the field is the length of each result, and a constant for calls without one."""
+    sizes, others = [], set()
+    for name, _, end in guesses.iter_operations():
+        if name not in guesses.results:
+            if not has_failed(guesses, end):
+                others.add(field.texts[end])
+        elif result := guesses.results[name].texts[end]:
+            sizes.append(field.texts[end] == str(len(result.encode(errors="replace"))))
+    return len(sizes) > 1 and all(sizes) and len(others) <= 1
 
 
 def _correspond(texts: list[str], others: list[str]) -> bool:

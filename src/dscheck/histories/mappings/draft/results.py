@@ -85,14 +85,15 @@ def _find_placeholder(guesses: Guesses, foreign: set[str]) -> str:
     for (name, _, row), key_text, (start, _) in operations:
         function = guesses.meanings.get(name)
         may_be_absent = key_text in emptied or not first_ends.get(key_text, inf) < start
-        if function and function.may_find_nothing and may_be_absent and not _has_failed(guesses, row):
+        if function and function.may_find_nothing and may_be_absent and not has_failed(guesses, row):
             for result in _read_cell(guesses.results.get(name), row, as_items=False):
                 if result in foreign:
                     return result
     return ""
 
 
-def _has_failed(guesses: Guesses, row: int) -> bool:
+def has_failed(guesses: Guesses, row: int) -> bool:
+    """Return whether a record has an error, or a status other than success."""
     if guesses.reply:
         return guesses.reply.marker.texts[row] in guesses.reply.failures
     outcome = guesses.roles.get("outcome")

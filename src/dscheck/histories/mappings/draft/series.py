@@ -105,8 +105,9 @@ def may_be_time(duration: Series, clock: Series) -> bool:
         return False
     if len(times) < _ENOUGH:
         return clock.is_numeric and bool((times - durations).std() < times.std() / 2)
-    ranks = np.argsort(np.argsort([durations, times]))
-    return bool(np.corrcoef(ranks)[0, 1] > _CLOSELY)
+    shifts = np.argsort(np.argsort(durations)) - np.argsort(np.argsort(times))
+    correlation = 1 - 6 * float((shifts**2).mean()) / (len(times) ** 2 - 1)  # Spearman's
+    return correlation > _CLOSELY
 
 
 def _select_filled(first: Series, second: Series) -> tuple[Numbers, Numbers]:
