@@ -7,5 +7,6 @@
 # Files:       files (atomic writes), stored (versions of stored formats), importing (the user's modules)
 # Options:     options (the fields of requests), option_names (their spelling in messages), mappings
 # Workers:     jobs (pools), parent (ending with the parent), cluster/ (work on other machines)
+# Input:       lexicon/ (the words by which names and cells are recognised)
 # Algorithms:  minimization
 # Other:       spelling (suggestions), version

@@ -18,6 +18,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Omission
 from dscheck.common.formatting import plural
+from dscheck.common.lexicon.errors import PERHAPS_MISSING, SERVER_MISSING
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.alternatives import Mask, with_alternatives, with_doubts
@@ -30,15 +31,6 @@ ERROR: Final = "not-found"
 """The error text that format writers use for such a read."""
 RAISED: Final = "watch: "
 """The start of the error text of a watched call that may have found nothing. The exception's type follows."""
-_MISSING: Final = re.compile(
-    r"not.?found|no.?such|not.?exist|n't.exist|no.?(rows|key|node|data|value|entry)|key.?error|enoent"
-    r"|miss(?!ion)|absent|empty|unknown.key|(?<!\w )\bnil\b(?! pointer)|^(404|410|5|02000)$"
-    r"|(status|code|http)\W{1,3}404\b"
-)
-_SERVER_MISSING: Final = re.compile(
-    r"no.?such.?host|no.?nodes?.?(was.|were.)?available|empty.(reply|response)"
-    r"|(host|leader|replica|route|session|shard|region|server|peer).?(was.|is.)?not.?found"
-)
 _REASON: Final = "the error may mean that nothing was found"
 _REMEDY: Final = "if it does, record the read as ok with the value nil; if not, remove the error"
 _FIRST_WORD: Final = re.compile(r'[\[\s]*(?:"([^"]*)|:*([^\s,\]]*))')
@@ -73,7 +65,7 @@ class _FoundNothing:
 
 def is_not_found_error(error: str) -> bool:
     """Return whether a lower-case error message or code may mean that there is no value."""
-    return bool(_MISSING.search(error)) and not _SERVER_MISSING.search(error)
+    return bool(PERHAPS_MISSING.search(error)) and not SERVER_MISSING.search(error)
 
 
 def with_not_found_reading(history: History, rows: npt.NDArray[np.int64], errors: Codes) -> History:

@@ -20,6 +20,16 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.formatting import plural
+from dscheck.common.lexicon.options import (
+    CONDITION_OPTIONS,
+    EXPIRY_OPTIONS,
+    GUARANTEE_OPTIONS,
+    HARMLESS_OPTIONS,
+    NEEDS_PRESENCE,
+    RELAXING_OPTIONS,
+    SPREADING_OPTIONS,
+)
+from dscheck.common.lexicon.words import split_identifier
 from dscheck.histories.capture.watched_calls import Option, WatchedCall, iter_watched
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, History, renumber_positions
@@ -57,23 +67,6 @@ class LeftOutOption(NamedTuple):
     """Whether it can only make the key disappear."""
 
 
-_HARMLESS: Final = re.compile(
-    r"\b(timeout|deadline|block|blocking|wait|nowait|retry|retries|attempts|backoff|trace|span|log|logger"
-    r"|verbose|debug|callback|loop|ctx|context|compress|comment|description)\b"
-)
-_GUARANTEE: Final = re.compile(
-    r"\b(sync|fsync|flush|durable|persist|persistent|consistent|consistency|linearizable|quorum|strong)\b"
-)
-"""Harmless if the option is True; another value may ask for less."""
-_EXPIRY: Final = re.compile(r"\b(ttl|ex|px|exat|pxat|expire|expires|expiry|expiration|exptime|lease)\b")
-_RELAXING: Final = re.compile(r"\b(age|stale|cache|cached|noreply|serializable|replica|request id)\b")
-_OTHER_CONDITION: Final = re.compile(r"\b(if|unless|prev|expect|expected|dry)\b")
-_SPREADING: Final = re.compile(r"\b(recursive|recurse|prefix|cascade)\b")
-_NEEDS_PRESENCE: Final = {
-    **dict.fromkeys(("nx", "if_absent", "if_not_exists", "overwrite"), False),
-    **dict.fromkeys(("xx", "if_exists", "prev_exist"), True),
-}
-"""The conditions on a write, and whether the key must exist for it."""
 _REMEDY: Final = (
     "if it has none, pass its name as `ignore=` to `watch`; otherwise use a specification that takes it"
 )
@@ -86,25 +79,31 @@ def classify_options(call: WatchedCall) -> dict[str, Effect]:
 
 def _classify(option: Option) -> Effect:
     name, value = option
-    words = re.sub("_|(?<=[a-z])(?=[A-Z])", " ", name).lower()
+    words = " ".join(split_identifier(name))
     if value is None:
         return Effect.NONE
     if name == "default":
         return Effect.DEFAULT
-    if name in _NEEDS_PRESENCE and (value or name != "prev_exist"):
+    if name in NEEDS_PRESENCE and (value or name != "prev_exist"):
         is_on = not value if name == "overwrite" else value
         return Effect.CONDITION if is_on else Effect.NONE
-    if _OTHER_CONDITION.search(words):
+    if _compile_words(CONDITION_OPTIONS).search(words):
         return Effect.NONE if value is False and name != "prev_exist" else Effect.UNCHECKED
-    if _SPREADING.search(words):
+    if _compile_words(SPREADING_OPTIONS).search(words):
         return Effect.SPREADS
-    if _EXPIRY.search(words):
+    if _compile_words(EXPIRY_OPTIONS).search(words):
         return Effect.EXPIRES
-    if _RELAXING.search(words):
+    if _compile_words(RELAXING_OPTIONS).search(words):
         return Effect.RELAXES
-    if _GUARANTEE.search(words):
+    if _compile_words(GUARANTEE_OPTIONS).search(words):
         return Effect.NONE if value is True else Effect.RELAXES
-    return Effect.NONE if _HARMLESS.search(words) else Effect.UNKNOWN
+    return Effect.NONE if _compile_words(HARMLESS_OPTIONS).search(words) else Effect.UNKNOWN
+
+
+@cache
+def _compile_words(words: frozenset[str]) -> re.Pattern[str]:
+    """Return a pattern that matches any of these words or phrases as a whole."""
+    return re.compile(rf"\b({'|'.join(words)})\b")
 
 
 def without_options(
@@ -210,7 +209,7 @@ def _resolve_outcomes(
             continue
         for name, value in call.options:
             if effects[row][name] is Effect.CONDITION:
-                conditions[row] = _NEEDS_PRESENCE[name]
+                conditions[row] = NEEDS_PRESENCE[name]
             elif effects[row][name] is Effect.DEFAULT:
                 returns_default = history.values.code(value) == history.result[row]
                 if returns_default and not call.result:  # a watched dict records which of the two it was

@@ -10,6 +10,7 @@ from itertools import chain
 from typing import Any, Final
 
 from dscheck.common.account import Omission
+from dscheck.common.lexicon.cells import ALL_BOOLEANS
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns import cells
 from dscheck.histories.mappings.splitting import split_fields
@@ -21,9 +22,6 @@ FieldPath = tuple[Any, ...]
 _CONTAINERS: Final = frozenset((dict, list))
 _MAX_NESTED_FIELDS: Final = 64
 """An object with more names than this is one value, such as a table of balances."""
-_BOOLEANS: Final = {
-    word: word.lower() == "true" for word in ("true", "True", "TRUE", "false", "False", "FALSE")
-}
 _TEXT: Final = "text"
 _MAX_FIELDS: Final = 500
 _MAX_DEPTH: Final = 8
@@ -314,4 +312,4 @@ def parse_value(text: Any) -> Any:
     return _parse_text(text) if isinstance(text, str) else text
 
 
-_parse_text: Final = lru_cache(maxsize=1 << 12)(partial(cells.parse_value, words=_BOOLEANS))
+_parse_text: Final = lru_cache(maxsize=1 << 12)(partial(cells.parse_value, words=ALL_BOOLEANS))

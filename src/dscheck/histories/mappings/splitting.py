@@ -11,8 +11,9 @@ from itertools import count, zip_longest
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl, unquote
 
-_NAME_FIELDS: Final = ("key", "name", "field", "Key", "Name")
-_VALUE_FIELDS: Final = ("value", "Value")
+from dscheck.common.lexicon.commands import REPLY_MARKS
+from dscheck.common.lexicon.roles import PAIR_NAME_FIELDS, PAIR_VALUE_FIELDS
+
 _URL: Final = re.compile(r"(?:[a-z][a-z0-9+.-]*+://[^/\s?]*+)?+(/[^\s?]*+)(?:\?(\S*+))?+")
 _QUERY: Final = re.compile(r"[\w.%-]++=[^\s&]*+(?:&[\w.%-]++=[^\s&]*+)++")
 _NUMBERED: Final = re.compile(r"[A-Z_]++/\d{3}")
@@ -31,8 +32,6 @@ _WORD: Final = re.compile(
     r"|(?(1)|(?!)))"  # nothing, but only after a name
 )
 """An optional name, and then a quoted or bracketed word, a call, a word in parentheses, or a plain word."""
-RESULT_MARKS: Final = frozenset(("=>", "->", "<-", "<--", "returned"))
-_REPLY_MARKS: Final = RESULT_MARKS | {"threw", "raised", "error:"}
 _TAGGED: Final = re.compile(r"\{:?(ok|error), ?(.+)\}")
 _ELAPSED: Final = re.compile(r"\d[\d.]*+ ?[mnuµ]?s")
 
@@ -62,8 +61,8 @@ def split_fields(value: Any) -> dict[Any, Any]:
 def _collect_pairs(items: list[Any]) -> dict[Any, Any]:
     """Return the pairs of a list of tags or headers, or else its items by index."""
     first = items[0] if items and isinstance(items[0], dict) else {}
-    name = next((name for name in _NAME_FIELDS if name in first), None)
-    value = next((name for name in _VALUE_FIELDS if name in first), None)
+    name = next((name for name in PAIR_NAME_FIELDS if name in first), None)
+    value = next((name for name in PAIR_VALUE_FIELDS if name in first), None)
     if name and value and all(isinstance(item, dict) and isinstance(item.get(name), str) for item in items):
         return {item[name]: item.get(value) for item in items}
     return dict(enumerate(items))
@@ -104,7 +103,7 @@ def _name_replies(words: list[_Word]) -> Iterator[_Word]:
     mark, has_reply = "", False
     for word, following in zip_longest(words, words[1:]):
         is_last = following is None or following.name or following.callee
-        if not word.name and word.plain in _REPLY_MARKS and not is_last:
+        if not word.name and word.plain in REPLY_MARKS and not is_last:
             mark, has_reply = word.plain.removesuffix(":"), True
             if mark.startswith("<"):  # it also distinguishes a return from an invocation
                 yield word

@@ -12,6 +12,8 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
+from dscheck.common.lexicon.errors import FAILURE_TEXT
+from dscheck.common.lexicon.outcomes import NOT_FOUND_CODES, PLAIN_OK_STATUSES
 from dscheck.histories.alternatives import fail_operations, forget_outcomes
 from dscheck.histories.history import OK
 from dscheck.histories.not_found import is_not_found_error
@@ -28,8 +30,6 @@ from dscheck.histories.unused_columns.sample import (
 from dscheck.histories.unused_columns.ties import CONCLUSIVE, Tie, empty_results, format_functions
 from dscheck.specifications.functions import Effect
 
-_ERROR: Final = re.compile(r"fail|reject|refus|denied|abort|conflict|time.?out|timed.out|deadline|exception")
-_SUCCESSES: Final = {"ok", "success"}
 _MAX_STATUSES: Final = 5
 """A column with more distinct cells is not taken for a status."""
 _MANY_FAILURES: Final = 10
@@ -38,7 +38,7 @@ _MANY_FAILURES: Final = 10
 def find_outcome(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find a flag that is the same on all reads that returned a value, and differs on other operations."""
     is_flag = sample.is_boolean or (len(sample.cells) == 2 and all(map(_is_letter, sample.cells)))
-    affirmative = sample.cells & _SUCCESSES if 1 < len(sample.cells) <= _MAX_STATUSES else set()
+    affirmative = sample.cells & PLAIN_OK_STATUSES if 1 < len(sample.cells) <= _MAX_STATUSES else set()
     if topic.is_descriptive or not (is_flag or affirmative):
         return
     # success is the cell of the reads that returned a value, or else "ok", or else true
@@ -81,7 +81,9 @@ def _build_failure_tie(phrase: str, rows: Mask) -> Tie:
 def find_errors(sample: Sample, topic: Topic) -> Iterator[Tie]:
     """Find error codes or messages on operations that count as successful, but on no read with a result."""
     on_hits = collect_cells(sample.hits)
-    errors = {cell for cell in sample.cells - on_hits if _ERROR.search(cell) and not is_not_found_error(cell)}
+    errors = {
+        cell for cell in sample.cells - on_hits if FAILURE_TEXT.search(cell) and not is_not_found_error(cell)
+    }
     if not topic.is_descriptive and not sample.is_boolean and all(map(is_default, on_hits)):
         # if only some of the reads without a result have a cell, then it does not just mean "not found"
         misses = collect_cells(row for row in sample.reads if row.call.is_negative)
@@ -179,7 +181,7 @@ _HTTP: Final = {"0", "499", *(str(status.value) for status in HTTPStatus if stat
 """Clients log 0, and proxies 499, if there was no response."""
 _SQLSTATE: Final = re.compile(r"0|(0[0-9a-z]|2[0-9a-f]|3[4-9a-f]|4[024]|5[3-8]|hy|p0|xx)[0-9a-z]{3}")
 _TRANSACTION_ERRORS: Final = {"40001", "40003", "40p01", "23505", "55p03", "57014"}
-_NOT_FOUND: Final = {"404", "410", "02000"}
+_NOT_FOUND: Final = NOT_FOUND_CODES | {"02000"}
 
 
 def find_status_codes(sample: Sample, topic: Topic) -> Iterator[Tie]:

@@ -11,8 +11,23 @@ import re
 from enum import Enum, auto
 from typing import Final
 
-from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, list_words
-from dscheck.histories.formats.columns.status.meanings import split_words
+from dscheck.common.lexicon.cells import LOG_LEVELS
+from dscheck.common.lexicon.headers import (
+    CONTEXT_FLAG_WORDS,
+    CONTEXT_WORDS,
+    DIGEST_WORDS,
+    FILLER_WORDS,
+    FREE_TEXT_WORDS,
+    MEASURE_WORDS,
+    PARAMETER_WORDS,
+    PLACE_WORDS,
+    PRESENCE_WORDS,
+    SCOPE_WORDS,
+    SOFTWARE_WORDS,
+    VERSION_WORDS,
+)
+from dscheck.common.lexicon.times import BOUND_WORDS, FINE_UNIT_WORDS, LATENCY_WORDS, TIME_WORDS, UNIT_WORDS
+from dscheck.common.lexicon.words import split_name
 from dscheck.histories.unused_columns.sample import Sample, group_rows, is_default
 
 
@@ -41,47 +56,16 @@ class Topic(Enum):
         return self in (Topic.CONTEXT, Topic.PLACE, Topic.MEASURE, Topic.TIME)
 
 
-_PARAMETERS: Final = split_words(
-    "if expected expect prev previous old cond condition precondition nx xx ttl lease expire expires expiry"
-    " expiration exptime age delta affected applied"
-)
-_VERSIONS: Final = split_words("version ver revision rev etag generation lsn zxid fence fencing modified")
-_SOFTWARE: Final = split_words("http api app client server service sdk protocol tls schema build")
-_SCOPES: Final = split_words(
-    "tenant customer bucket namespace ns keyspace table db database collection topic queue org"
-    " env environment"
-)
-_DIGESTS: Final = split_words("checksum crc hash digest md sha")
-_PRESENCE: Final = split_words("found hit miss exists present")
-_TIMES: Final = split_words(
-    "time timestamp ts t at date datetime asctime clock start started begin end ended finished logged"
-)
-_UNITS: Final = split_words("ms us ns s sec sent received")
-_FINE_UNITS: Final = split_words("us ns usec nsec micros nanos")
-_LATENCIES: Final = split_words("latency lat duration dur elapsed took rtt ttfb wait pause connect")
-_PLACES: Final = split_words(
-    "host hostname node server pod container instance machine replica peer upstream backend leader"
-    " coordinator region zone az dc datacenter rack ip addr address port remote served"
-    " pid process thread tid goroutine worker client conn connection"
-)
-_CONTEXTS: Final = split_words(
-    "level lvl levelname levelno severity log logger category caller file filename line lineno func module"
-    " class source src component service svc app application build sdk api driver library"
-    " cluster shard session user trace traceid traceparent span spanid request req rid correlation uuid"
-    " agent ua useragent http method verb url uri path route endpoint protocol proto scheme transport"
-    " encoding codec referer cipher browser os country facility"
-)
-_FLAGS: Final = split_words(
-    "sampled sample sampling traced tls ssl https secure encrypted compressed gzip debug canary cache cached"
-    " retried slow reused keepalive authenticated internal cold readonly read write mutation leader local"
-    " alive resumed pipelined verbose warmup http ipv"
-)
-_TEXTS: Final = split_words("msg message text note comment description detail details event template")
-_FILLERS: Final = _UNITS | split_words("id ids name no num number count total in out is by enabled")
+_SCOPES: Final = SCOPE_WORDS | {"customer", "org", "env", "environment"}
+_PRESENCE: Final = PRESENCE_WORDS | {"hit", "miss"}
+_TIMES: Final = TIME_WORDS | BOUND_WORDS | {"asctime", "clock", "logged"}
+_UNITS: Final = UNIT_WORDS.keys() | {"sec", "sent", "received"}
+_LATENCIES: Final = LATENCY_WORDS | {"ttfb", "wait", "pause", "connect"}
+_FILLERS: Final = FILLER_WORDS | _UNITS
 """Words that say nothing on their own."""
 
 _MAX_MEASURED: Final = 10**9
-_LEVELS: Final = split_words("trace debug info information notice warn warning")
+_LEVELS: Final = (LOG_LEVELS - {"error"}) | {"information"}
 _SELF_EXPLANATORY: Final = re.compile(
     r"([0-9]{1,3}\.){3}[0-9]{1,3}(:[0-9]+)?"  # an address
     r"|[\w/.-]+\.[a-z]{1,5}:[0-9]+"  # a caller, or a host and its port
@@ -92,21 +76,21 @@ _SELF_EXPLANATORY: Final = re.compile(
 
 def guess_topic(header: str, sample: Sample) -> Topic:
     """Return what the header suggests, if the cells have the form of such a column."""
-    words = list_words(header)
+    words = split_name(header)
     if header.rpartition(".")[2].isdigit():  # a position in a list or a line of text
         words = []
     named = {word for word in words if word not in _FILLERS} or set(words)
-    if named & _PARAMETERS:
+    if named & PARAMETER_WORDS:
         return Topic.PARAMETER
     # the last word names the thing: `server_version` is a version
     last = next((word for word in reversed(words) if word in named), "")
-    if sample.is_boolean and last in _FLAGS:
+    if sample.is_boolean and last in CONTEXT_FLAG_WORDS:
         return Topic.CONTEXT
-    if last in _VERSIONS:
-        is_release = named & _SOFTWARE or any("." in cell and ":" not in cell for cell in sample.cells)
+    if last in VERSION_WORDS:
+        is_release = named & SOFTWARE_WORDS or any("." in cell and ":" not in cell for cell in sample.cells)
         return Topic.CONTEXT if is_release else Topic.VERSION
     has_fractions = any(number % 1 for number in sample.numbers.values())
-    if last in _DIGESTS and _is_determined_by_value(sample):
+    if last in DIGEST_WORDS and _is_determined_by_value(sample):
         return Topic.MEASURE
     if last in _SCOPES and sample.numbers and (has_fractions or (len(words) > 1 and words[-1] in _UNITS)):
         return Topic.MEASURE  # db_ms
@@ -120,9 +104,9 @@ def guess_topic(header: str, sample: Sample) -> Topic:
 def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
     """Return the descriptive topic that the words of a header suggest, or else UNKNOWN."""
     if all(any(map(str.isdigit, cell)) for cell in sample.cells):
-        if words & MEASURE_WORDS or (words & _FINE_UNITS and _are_measured(sample)):
+        if words & MEASURE_WORDS or (words & FINE_UNIT_WORDS and _are_measured(sample)):
             return Topic.MEASURE
-        if words & (_LATENCIES | _TIMES) or (words & _UNITS and last in _CONTEXTS | _PLACES):
+        if words & (_LATENCIES | _TIMES) or (words & _UNITS and last in CONTEXT_WORDS | PLACE_WORDS):
             if _is_setting(sample):
                 return Topic.UNKNOWN
             is_instant = sample.has_epoch_times or (sample.has_dates and not words & _LATENCIES)
@@ -130,11 +114,15 @@ def _guess_description(words: set[str], last: str, sample: Sample) -> Topic:
             return Topic.TIME if is_instant or may_be_instant else Topic.MEASURE
     if sample.is_boolean and not sample.numbers:
         return Topic.UNKNOWN
-    if last == "level" and not words <= _CONTEXTS | _FILLERS:  # such as a level of consistency
+    if last == "level" and not words <= CONTEXT_WORDS | _FILLERS:  # such as a level of consistency
         return Topic.CONTEXT if sample.cells & _LEVELS else Topic.UNKNOWN
-    if last in _PLACES:
+    if last in PLACE_WORDS:
         return Topic.PLACE
-    if last in _CONTEXTS | _FLAGS or "cache" in words or (last in _TEXTS and not sample.numbers):
+    if (
+        last in CONTEXT_WORDS | CONTEXT_FLAG_WORDS
+        or "cache" in words
+        or (last in FREE_TEXT_WORDS and not sample.numbers)
+    ):
         return Topic.CONTEXT
     if sample.cells <= _LEVELS or all(map(_SELF_EXPLANATORY.fullmatch, sample.cells)):
         return Topic.CONTEXT

@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.lexicon.cells import FALSE_CELLS, NULL_PATTERN, TRUE_CELLS, UNSET_CELLS
 from dscheck.histories.history import OK, History
 from dscheck.histories.sources.column import Codes, Column, Mask
 from dscheck.histories.values import NIL
@@ -29,10 +30,10 @@ _RARE_ROWS: Final = 50
 _MAX_FUNCTIONS: Final = 20
 _MAX_TEXT: Final = 200
 
-_NULL: Final = re.compile(r"[<(]?(nil|null|none|nan|n/?a|undefined)[>)]?|\\n|-|\[\]|\{\}")
-_TRUE: Final = frozenset(["true", "t", "yes", "y", "1", "on"])
-_FALSE: Final = frozenset(["false", "f", "no", "n", "0", "off"])
-_DEFAULTS: Final = _FALSE | {"", "-1", "0s", "0ms"}
+_NULL: Final = re.compile(NULL_PATTERN)
+_TRUE: Final = TRUE_CELLS | {"y", "on"}
+_FALSE: Final = FALSE_CELLS | {"n", "off"}
+_DEFAULTS: Final = UNSET_CELLS | _FALSE | {"", "0s", "0ms"}
 _DATE_OR_CLOCK: Final = re.compile(
     r"(?<![0-9.])[0-9]{1,2}:[0-9]{2}(?![0-9a-f])|[0-9]:[0-9]{2}:[0-9]{2}|[0-9]{8}[t _-][0-9]{6}"
     r"|^[0-9]{4}[/-][0-9]{2}[/-][0-9]{2}"

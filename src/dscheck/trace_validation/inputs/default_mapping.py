@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import TableVariable, variables_of
+from dscheck.common.lexicon.cells import LOG_LEVELS
 from dscheck.trace_validation.inputs.line_records import LineRecord, Prefix
 from dscheck.trace_validation.readings import LogError, Reading, Start
 from dscheck.trace_validation.semantics.matching import abridge, describe
@@ -32,7 +33,6 @@ _PARTS: Final = {
 """For each field of a reading: the keys that give it, and the types that they must have."""
 _PART_KEYS: Final = frozenset(key for keys, _ in _PARTS.values() for key in keys)
 _VARIABLE: Final = re.compile(r"(?:len\()?(?:[^.\[\]]++\.)?(\w++)")
-_LOG_LEVELS: Final = frozenset({"trace", "debug", "info", "notice", "warn", "warning", "error"})
 _MIN_SIMILARITY: Final = 0.8
 _ADVICE: Final = "To read other records, write a mapping."
 
@@ -103,7 +103,7 @@ class DefaultMapping:
         parts = dict(self._pop_parts(rest))
         if named:
             parts["args"] = self._merge_arguments(str(name), parts.get("args", ()), named, rest)
-        if self._has_numeric_level and str(rest.get("level")).lower() in _LOG_LEVELS:
+        if self._has_numeric_level and str(rest.get("level")).lower() in LOG_LEVELS:
             self.ignored["level"] = rest.pop("level")
             self.unused.setdefault("level", "")
         node = rest.pop("node", None)

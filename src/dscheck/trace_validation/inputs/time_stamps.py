@@ -12,6 +12,7 @@ from itertools import chain, pairwise
 from math import isclose
 from typing import Any, Final
 
+from dscheck.common.lexicon.times import MONTHS, OTHER_TIME_STEMS, SEQUENCE_WORDS, TIME_WORDS, UTC_NAMES
 from dscheck.histories.formats.columns.cells import parse_time
 from dscheck.trace_validation.inputs.line_records import LineRecord
 
@@ -19,13 +20,11 @@ Time = int | float | Decimal
 
 SAMPLE_SIZE: Final = 200
 """The number of records of each log from which the field is found."""
-_TIME_WORDS: Final = frozenset({"ts", "t", "at", "time", "timestamp", "date", "datetime", "when", "tick"})
-_SEQUENCE_WORDS: Final = frozenset({"seq", "seqno", "sequence", "lamport", "clock", "order"})
-_OTHER_TIMES: Final = re.compile(r"expir|deadline|until|timeout|elapsed|duration|latency|ttl", re.IGNORECASE)
+_TIME_WORDS: Final = TIME_WORDS | {"when", "tick"}
+_OTHER_TIMES: Final = re.compile("|".join(OTHER_TIME_STEMS), re.IGNORECASE)
 """Names of times at which the event did not happen, and of durations."""
 _WORD: Final = re.compile(r"[A-Z]?[a-z]++|[A-Z]++")
-_MONTHS: Final = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
-_MONTH_NAME: Final = f"(?P<month>{'|'.join(_MONTHS)})"
+_MONTH_NAME: Final = f"(?P<month>{'|'.join(MONTHS)})"
 _DAYS: Final = (
     re.compile(r"(?P<year>\d{4})[-/](?P<month>\d\d)[-/](?P<day>\d\d)[T ]$"),
     re.compile(rf"(?P<day>\d\d?)[-/ ]{_MONTH_NAME}[-/ ](?P<year>\d{{4}})[: ]$"),  # HTTP, Apache, Redis
@@ -50,7 +49,6 @@ _WORD_AFTER_TIME: Final = re.compile(
     r"(?P<word>(?:[A-Z][a-z.]*+ ){1,4}Time\b|[A-Za-z][\w/]*+|(?<= )[-+]\d\d\b(?!:))"
     r"(?P<end>[])]?(?: \d{4})?\s*+$)?"
 )
-_UTC_NAMES: Final = frozenset({"Z", "z", "UT", "UTC", "GMT"})
 _COMMON_ZONE_NAME: Final = re.compile(r"[A-Z][SD]T|(?:A[CEKW]|NZ|SA)[SD]T|[CEW]ES?T|MSK|HKT|SGT|BRT")
 _POSSIBLE_ZONE_NAME: Final = re.compile(
     r"(?!GET$|SET$|PUT$|POST$)[A-Z]{2,3}T|[A-Z]\w{1,2}[SD]T|WIB|WITA|[A-Z]\w+/[A-Z][\w/]+|.+ Time|[-+]\d\d"
@@ -138,7 +136,7 @@ def _read_time_in_text(text: str) -> Time | None:
         match = _LEADING_SECONDS.match(text)
         return Decimal(match[1] or match[2]) if match else None
     month, hour = parts.get("month", 1), int(parts["hour"])
-    month = _MONTHS.index(month) + 1 if month in _MONTHS else int(month)
+    month = MONTHS.index(month) + 1 if month in MONTHS else int(month)
     if parts["half"]:
         hour = hour % 12 + (12 if parts["half"] in "Pp" else 0)
     day = f"{parts.get('year') or _LEAP_YEAR}-{month:02}-{int(parts.get('day', 1)):02}"
@@ -177,7 +175,7 @@ def find_offset(value: Any) -> int | None:
         minutes = 60 * int(parts["zone_hours"]) + int(parts["zone_minutes"] or 0)
         return -60 * minutes if parts["sign"] == "-" else 60 * minutes
     match = _find_word_after_time(value)
-    return 0 if match and match["word"] in _UTC_NAMES else None
+    return 0 if match and match["word"] in UTC_NAMES else None
 
 
 def find_zone_names(values: Iterable[Any], field: str) -> set[str]:
@@ -191,7 +189,7 @@ def find_zone_names(values: Iterable[Any], field: str) -> set[str]:
     words = {match and match["word"] for match in matches}
 
     def find_name(match: re.Match[str] | None) -> str:
-        if match is None or match.start() > _DATE_PREFIX or match["word"] in _UTC_NAMES:
+        if match is None or match.start() > _DATE_PREFIX or match["word"] in UTC_NAMES:
             return ""
         word = match["word"]
         is_only_word = match["end"] is not None and field not in _TEXT_FIELDS
@@ -225,6 +223,7 @@ def _get_last_name(path: str) -> str:
 
 
 def _list_words(path: str) -> set[str]:
+    """Unlike `split_name`, this finds no word after an acronym, so `CPUTime` does not name a time stamp."""
     return {word.lower() for word in _WORD.findall(_get_last_name(path))}
 
 
@@ -257,7 +256,7 @@ def find_time_field(samples: Sequence[Sequence[Any]], excluded: Collection[str])
             continue
         if not (_mostly_rise(times) or (_has_time_name(path) and min(joined) >= _MIN_UNIX_TIME)):
             continue
-        is_sequence = not _SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
+        is_sequence = not SEQUENCE_WORDS.isdisjoint(_list_words(path)) and len(set(joined)) == len(joined)
         if is_sequence or any(is_time_stamp(path, value) for value in values[0]):
             return path
     own_fields = dict.fromkeys(_find_own_field(records[0], excluded) for records in samples)

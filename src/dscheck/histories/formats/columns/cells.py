@@ -15,40 +15,25 @@ from decimal import Decimal
 from typing import Any, Final
 
 from dscheck._compat import aliases
-from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.status.meanings import (
-    Status,
-    classify_error,
-    lookup_status,
-    normalise_word,
+from dscheck.common.lexicon.cells import (
+    ALL_BOOLEANS,
+    AMBIGUOUS_NULLS,
+    BOOLEAN_SPELLINGS,
+    NOT_AVAILABLE,
+    NULLS,
 )
+from dscheck.common.lexicon.words import normalise_cell
+from dscheck.common.option_names import format_option
+from dscheck.histories.formats.columns.status.meanings import Status, classify_error, lookup_status
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.history import FAIL, INFO, OK
 from dscheck.histories.sources.column import MISSING as MISSING
 
-NULLS: Final = ("", "nil", "null", "None", "NULL")
-AMBIGUOUS_NULLS: Final = {
-    "<nil>",
-    "(nil)",
-    "\\N",
-    "undefined",
-    "none",
-    "Null",
-    "Nil",
-    "NIL",
-    "<null>",
-    "(null)",
-}
-"""Spellings of null in Go, redis-cli, database dumps and others. They could also be real values."""
-NOT_AVAILABLE: Final = {"NaN", "nan", "<NA>", "NA"}
-"""Spellings of null in pandas and R."""
 _EMPTY: Final = {*NULLS, *AMBIGUOUS_NULLS}
 """All of these mean null in a column that holds no values, such as a time."""
 _BLANK: Final = _EMPTY | NOT_AVAILABLE
-_BOOLEAN_SPELLINGS: Final = (("true", "false"), ("True", "False"), ("TRUE", "FALSE"))
 _CANONICAL_BOOLEANS: Final[Mapping[str, bool]] = {"true": True, "false": False}
 """Used for identifiers, and for values unless the table has another spelling."""
-ALL_BOOLEANS: Final = {word: word.lower() == "true" for words in _BOOLEAN_SPELLINGS for word in words}
 _INTEGER: Final = re.compile(r"-?[1-9][0-9]{0,999}|0")
 _FLOAT: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?(e[+-]?[0-9]+)?")
 _LENIENT_INTEGER: Final = re.compile(r"[+-]?[0-9]{1,1000}")
@@ -77,7 +62,7 @@ def detect_booleans(columns: Iterable[Iterable[Any]]) -> Mapping[str, bool]:
     words_seen = {
         cell for column in columns for cell in column if isinstance(cell, str) and cell in ALL_BOOLEANS
     }
-    used = [words for words in _BOOLEAN_SPELLINGS if words_seen.intersection(words)]
+    used = [words for words in BOOLEAN_SPELLINGS if words_seen.intersection(words)]
     if len(used) > 1:
         listed = ", ".join(sorted(words_seen))
         raise ValueError(f"booleans are spelt in several ways ({listed}): write true and false")
@@ -324,7 +309,7 @@ def parse_status(cell: Any) -> Status | None:
     """
     if is_empty(cell):
         return None
-    word = normalise_word(cell)
+    word = normalise_cell(cell)
     if (status := lookup_status(word)) is None:
         option = format_option("outcomes", f"{word[:40]}=...")
         raise ValueError(
@@ -336,7 +321,7 @@ def parse_status(cell: Any) -> Status | None:
 
 def parse_error(cell: Any) -> Status | None:
     """Parse a cell of an error column. Return None if there was no error."""
-    return classify_error(normalise_word(cell)) if is_error(cell) else None
+    return classify_error(normalise_cell(cell)) if is_error(cell) else None
 
 
 def parse_outcome(cell: Any) -> int | None:

@@ -12,10 +12,9 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.lexicon.words import normalise_cell, split_name
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.mapping import split_header
-from dscheck.histories.formats.columns.status.meanings import normalise_word
 from dscheck.histories.sources.column import Column, Mask
 
 Rows = npt.NDArray[np.intp]
@@ -39,7 +38,7 @@ class Field:
     @cached_property
     def names(self) -> set[str]:
         """The words of the header."""
-        return split_header(self.header)
+        return set(split_name(self.header))
 
     @property
     def is_varied(self) -> bool:
@@ -123,7 +122,7 @@ class Field:
 
 
 def _to_word(cell: Any) -> str:
-    return "" if is_empty(cell) or cell != cell else normalise_word(cell)  # NaN differs from itself
+    return "" if is_empty(cell) or cell != cell else normalise_cell(cell)  # NaN differs from itself
 
 
 def _is_same(cell: Any, other: Any) -> bool:

@@ -8,38 +8,18 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.lexicon.commands import ALWAYS_RETURNING, STEP_SYNONYMS
 from dscheck.common.option_names import format_option
-from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.history import MICRO_KINDS
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
 from dscheck.specifications.meanings import fit_one_type, meanings, possible_meanings
 
-MARKERS: Final = {
-    **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
-    "commit": "commit",
-    **dict.fromkeys(("abort", "rollback"), "abort"),
-}
-"""The names in the rows that begin or end a transaction."""
-STEPS: Final = {
-    "read": "r",
-    "get": "r",
-    "write": "w",
-    "put": "w",
-    "set": "w",
-    "a": "append",
-    "del": "delete",
-} | {kind: kind for kind in MICRO_KINDS}
+STEPS: Final = STEP_SYNONYMS | {kind: kind for kind in MICRO_KINDS}
 """The kind of micro-operation that each name stands for inside a transaction."""
 _LETTERS: Final = {"r": "read", "w": "write"}
 """Abbreviations that are safe to expand: every data type that accepts the letter also accepts the word."""
-_ALWAYS_RETURNING: Final = split_words(
-    "read get load dequeue pop peek poll pop_front pop_back receive consume members elements shift "
-    "peek_front peek_back try_lock trylock try_acquire tryacquire acquire lock"
-)
-"""A value column holds the result of these in any data type. Of other functions, such as `take` or `find`,
-it does so only in a built-in type: a user's function of that name may take an argument."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +46,7 @@ class Functions:
         certain = {
             name: function
             for name, function in declared.items()
-            if name in _ALWAYS_RETURNING or not (function.needs_result or function.value_is_result)
+            if name in ALWAYS_RETURNING or not (function.needs_result or function.value_is_result)
         }
         deferred = (name for name in declared if name not in certain and declared[name].value_is_result)
         return cls(names, certain, tuple(deferred) if is_open else ())

@@ -8,118 +8,19 @@ from dataclasses import dataclass
 from typing import Final
 
 from dscheck._compat import aliases
+from dscheck.common.lexicon.roles import ROLE_HEADERS, STORE_ROLES
+from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 
-_NAME_WORD: Final = re.compile("[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
-STORE_ROLES: Final = {
-    "if_absent": "ifabsent ifnotexists onlyifabsent createonly nx",
-    "if_present": "ifpresent ifexists onlyifpresent xx",
-    "if_value": "ifvalue expected expectedvalue",
-    "if_match": "ifmatch ifversion ifrevision ifgenerationmatch expectedversion expectedrevision "
-    "expectedmodrevision expectedgeneration expectedetag",
-    "if_none_match": "ifnonematch",
-    "version": "etag version rowversion resourceversion generation",
-    "mod_revision": "modrevision modrev",
-    "create_revision": "createrevision",
-    "writes": "",
-    "revision": "revision rev headerrevision storerevision",
-    "succeeded": "succeeded applied swapped",
-    "previous": "prev previous prevvalue previousvalue oldvalue",
-    "count": "deleted deletedcount numdeleted rowsaffected",
-    "lease": "lease leaseid",
-    "prefix": "prefix",
-    "limit": "limit maxkeys",
-    "keys": "keys listedkeys contents",
-    "more": "more hasmore truncated istruncated",
-    "watch": "watchid",
-    "from_revision": "fromrevision startrevision",
-    "change": "change event eventtype type",
-}
-"""The roles in the log of a key-value store, with the headers that `key_value` examines for each."""
 ROLES: Final[dict[str, tuple[str, ...]]] = {
-    "process": (
-        "process",
-        "client",
-        "clientid",
-        "thread",
-        "threadid",
-        "session",
-        "sessionid",
-        "worker",
-        "sid",
-        "user",
-        "userid",
-    ),
-    "function": ("function", "f", "op", "operation", "operationname", "method", "command", "cmd", "call"),
-    "key": ("key", "k", "object", "register", "variable"),
-    "argument": ("argument", "arg", "args", "input", "request", "parameter"),
-    "result": ("result", "output", "returnvalue", "retval", "response", "ret"),
-    "value": ("value", "v", "val"),
-    "outcome": ("outcome", "status", "statuscode", "httpstatus", "ok", "success"),
-    "error": ("error", "err", "exception", "errortype", "errormessage", "errorcode", "errmsg"),
-    "event": ("type", "event", "phase"),
-    "time": ("time", "timestamp", "ts", "at"),
-    "invoked": (
-        "invoked",
-        "invoke",
-        "invoketime",
-        "start",
-        "starttime",
-        "started",
-        "begin",
-        "begintime",
-        "calltime",
-    ),
-    "returned": (
-        "returned",
-        "return",
-        "returntime",
-        "end",
-        "endtime",
-        "ended",
-        "finish",
-        "finished",
-        "completed",
-    ),
-    "duration": ("duration", "dur", "latency", "elapsed", "took"),
-    "call": (
-        "id",
-        "callid",
-        "requestid",
-        "reqid",
-        "operationid",
-        "opid",
-        "correlationid",
-        "spanid",
-    ),
-    "transaction": ("transaction", "transactionid", "txn", "txnid", "tid"),
-    "micro": ("micro", "ops", "operations", "microoperations"),
-    "begin_stamp": ("beginstamp", "sts", "startts", "begints"),
-    "ttl": (
-        "ttl",
-        "ttlseconds",
-        "ttlsec",
-        "expire",
-        "expires",
-        "expiry",
-        "expiration",
-        "expiresin",
-        "expiresat",
-    ),
-    "commit_stamp": ("commitstamp", "cts", "committs"),
+    **ROLE_HEADERS,
     "final": (),
     "echoed": (),
     **dict.fromkeys(STORE_ROLES, ()),
 }
 """Each role, with the headers that imply it. Case and punctuation are ignored."""
 
-_ATTEMPTS: Final = {"retry", "retries", "attempt", "attempts", "tries"}
-SIZE_WORDS: Final = frozenset(("bytes", "nbytes", "byte", "size", "sz", "length", "len", "kb"))
-MEASURE_WORDS: Final = (
-    SIZE_WORDS | {"cpu", "mem", "memory", "redirects", "hops", "depth", "inflight"} | _ATTEMPTS
-)
-"""A header with one of these words names a size, a load or a count of attempts."""
 _DUPLICATES_FIX: Final = "in a mapping, all but the last are called NAME#POSITION: use {mapping=}"
 _TIME_SUFFIX: Final = re.compile("(at|time|timestamp)$")
 """As in `started_at`."""
@@ -149,7 +50,7 @@ _RESPONSE_ROLES: Final = {
 """The role of each field nested in a response, as in `response.value`."""
 _ESSENTIAL_ROLES: Final = ("function", "key", "argument", "result", "value")
 """Missing one of these roles weakens the check."""
-_AMBIGUOUS_WHEN_NESTED: Final = {"id", "type", "event", "phase"}
+_AMBIGUOUS_WHEN_NESTED: Final = {"id", *ROLES["event"]}
 """`user.id` is not a call id, and `error.type` is not an event."""
 _UNIT_SUFFIX: Final = re.compile(r"(?:[_ ([](ns|us|ms|s)[)\]]?|(?-i:(?<=[a-z])(Ns|Us|Ms)))$", re.IGNORECASE)
 """As in `start_ms`, `end [us]`, `startMs`."""
@@ -355,16 +256,6 @@ def is_history(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
     return any(required <= roles for required in _SUFFICIENT_ROLES)
 
 
-def split_header(header: str) -> set[str]:
-    """Split a header into lower-case words: `httpStatus` and `http_status` give the same."""
-    return set(list_words(header))
-
-
-def list_words(name: str) -> list[str]:
-    """Return the words of a name such as `startTime` or `HTTP_code`, in order and in lower case."""
-    return [word.lower() for word in _NAME_WORD.findall(name)]
-
-
 def _is_typo(word: str, name: str) -> bool:
     """Return whether a word is the name with two letters transposed, or an inner one dropped or doubled."""
     inner = range(1, len(name) - 1)
@@ -377,7 +268,7 @@ def _is_typo(word: str, name: str) -> bool:
 
 def _normalise_header(header: str) -> str:
     """Remove the unit, case and punctuation from a header."""
-    return re.sub(r"[\W_]+", "", _UNIT_SUFFIX.sub("", header.strip()).lower())
+    return normalise_name(_UNIT_SUFFIX.sub("", header.strip()))
 
 
 def _infer_role(header: str, meanings: Mapping[str, str]) -> str | None:

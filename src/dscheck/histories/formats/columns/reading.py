@@ -23,6 +23,8 @@ import numpy as np
 
 from dscheck._compat import aliases
 from dscheck.common.account import Omission
+from dscheck.common.lexicon.roles import STORE_ROLES
+from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
 from dscheck.histories.alternatives import apply_differences, with_doubts
@@ -38,13 +40,7 @@ from dscheck.histories.formats.columns.key_value.recognition import (
     separate_watches,
 )
 from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, translate
-from dscheck.histories.formats.columns.mapping import (
-    STORE_ROLES,
-    Roles,
-    assign_roles,
-    parse_mapping,
-    strip_units,
-)
+from dscheck.histories.formats.columns.mapping import Roles, assign_roles, parse_mapping, strip_units
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import OVERLAP_FIX, read_event_rows
@@ -56,7 +52,6 @@ from dscheck.histories.formats.columns.rows.pipelining import (
     split_processes,
 )
 from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
-from dscheck.histories.formats.columns.status.meanings import normalise_word
 from dscheck.histories.formats.columns.status.refusals import mark_conditions, with_conditions
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
@@ -247,7 +242,7 @@ def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
     functions = table.fields["function"].vocabulary if table.has("function") else set()
     is_similar = np.zeros(count, np.bool_)
     for column in table.all_fields:
-        is_similar |= column.cells.take(rows).map(lambda cell: normalise_word(cell) in functions, np.bool_)
+        is_similar |= column.cells.take(rows).map(lambda cell: normalise_cell(cell) in functions, np.bool_)
     similar = rows[is_similar]
     remedy = f"skip them with {format_option('ignore_lines', 'REGEX')}"
     yield count_omission(count - len(similar), "row", "without an operation", remedy=remedy)

@@ -4,11 +4,18 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Any, Final
+from typing import Any
 
-from dscheck.histories.formats.columns.inference.row_kinds import CALLS, RETURNS
-from dscheck.histories.formats.columns.key_value.names import simplify
-from dscheck.histories.formats.columns.mapping import list_words
+from dscheck.common.lexicon.commands import (
+    ARROW_EVENTS,
+    CALL_EVENTS,
+    EXISTENCE_METHODS,
+    FUNCTION_BY_VERB,
+    RETURN_EVENTS,
+    TRANSACTION_VERBS,
+)
+from dscheck.common.lexicon.headers import TRANSACTION_ABBREVIATIONS
+from dscheck.common.lexicon.words import normalise_name, split_name
 from dscheck.histories.formats.columns.status.meanings import Status, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
@@ -21,29 +28,6 @@ from dscheck.specifications.meanings import (
     meanings,
     possible_meanings,
 )
-
-_TRANSACTION_MARKERS: Final = ("begin", "commit", "abort", "rollback")
-_COMMANDS: Final = {
-    "sadd": "add",
-    "srem": "remove",
-    "sismember": "contains",
-    "smembers": "members",
-    "select": "read",
-    "update": "write",
-    "replace": "write",
-    "recv": "receive",
-    "lpush": "push_front",
-    "rpush": "push_back",
-    "lpop": "pop_front",
-    "rpop": "pop_back",
-    "allocate": "generate",
-    "compare_and_swap": "cas",
-    "compare_exchange": "cas",
-}
-"""The functions that some commands of Redis and SQL, and some other verbs, stand for."""
-_EXISTENCE: Final = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"}
-"""Without GET, a log shows no content: the objects that exist are the elements of a set."""
-_ARROWS: Final = {"->": "call", "-->": "call", "<-": "return", "<--": "return"}
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -92,15 +76,15 @@ def _find_function(text: str) -> str:
 
 def _split_function(text: str) -> tuple[str, list[str]]:
     """Return the function that a text names, and its other words."""
-    words = list_words(text[-80:])
+    words = split_name(text[-80:])
     if len(words) in (1, 2) and words[-1] in ("id", "ids") and words != ["id"]:  # as in `new_id`
         return "generate", []
     for size in (3, 2, 1):  # prefer the longest phrase, and then the last one
         for start in reversed(range(len(words) - size + 1)):
             phrase = "_".join(words[start : start + size])
-            name = _COMMANDS.get(phrase, phrase)
+            name = FUNCTION_BY_VERB.get(phrase, phrase)
             is_stray_letter = len(name) == 1 and len(text) > 1
-            if not is_stray_letter and (possible_meanings(name) or name in _TRANSACTION_MARKERS):
+            if not is_stray_letter and (possible_meanings(name) or name in TRANSACTION_VERBS):
                 return name, words[:start] + words[start + size :]
     return "", []
 
@@ -112,7 +96,7 @@ def _score_function(field: Field) -> tuple[float, ...]:
         return ()
     if dict in map(type, field.cells):
         return ()
-    names = {text: name for text in counts if (name := _find_function(text) or _EXISTENCE.get(text))}
+    names = {text: name for text in counts if (name := _find_function(text) or EXISTENCE_METHODS.get(text))}
     known, distinct = sum(counts[text] for text in names), len(set(names.values()))
     is_named = field.role == "function"
     # texts such as `get(a)` hold more than the function, which is then one of their parts
@@ -131,8 +115,8 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     """Name the functions. An unknown text is one too, if its records have the fields of an operation."""
     texts = list(dict.fromkeys(filter(None, field.texts)))
     names = {text: name for text in texts if (name := _find_function(text))}
-    if "HEAD" in texts and _EXISTENCE.keys() >= set(texts):
-        names, guesses.has_only_existence = {text: _EXISTENCE[text] for text in texts}, True
+    if "HEAD" in texts and EXISTENCE_METHODS.keys() >= set(texts):
+        names, guesses.has_only_existence = {text: EXISTENCE_METHODS[text] for text in texts}, True
         guesses.questions.append("Are the objects that exist the elements of a set? The log has no GET.")
     known = [row for row, text in enumerate(field.texts) if text in names]
     usual = [one for one in guesses.sample.fields if one.share_filled(known) == 1 and not one.overlaps(field)]
@@ -159,9 +143,9 @@ def check_variants(guesses: Guesses) -> None:
     for text in texts:
         rows = [row for row in guesses.calls if field.texts[row] == text]
         is_explained = any(one.share_filled(rows) == 1 for one in conditions) or (
-            text in commands and simplify(text).endswith(commands[text])
+            text in commands and normalise_name(text).endswith(commands[text])
         )
-        others = {word for other in texts if other != text for word in list_words(other)}
+        others = {word for other in texts if other != text for word in split_name(other)}
         if others and not is_explained and not others.issuperset(_split_function(text)[1]):
             guesses.unanswered.append(
                 f"Is {text[:60]!r} a plain {guesses.function_names[text]}? If not, change it in FUNCTIONS."
@@ -211,10 +195,10 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
     if len(texts) == 2 and marks_calls and not any(lookup_status(text.lower()) is Status.OK for text in own):
         return [*own], [*(texts.keys() - own)]  # only invocations have a function
     for text in texts:
-        words = set(list_words(_ARROWS.get(text, text))) - set(guesses.meanings)
-        if words & RETURNS or any(map(lookup_status, words)):
+        words = set(split_name(ARROW_EVENTS.get(text, text))) - set(guesses.meanings)
+        if words & RETURN_EVENTS or any(map(lookup_status, words)):
             returns.append(text)
-        elif words & CALLS:
+        elif words & CALL_EVENTS:
             calls.append(text)
     return calls, returns
 
@@ -252,6 +236,6 @@ def _pair(field: Field, event: Field, guesses: Guesses) -> dict[int, int] | None
 
 
 def _score_transaction(field: Field, guesses: Guesses) -> bool:
-    is_named = field.role == "transaction" or bool(field.words & {"tx", "txn", "xid", "txid", "trx"})
+    is_named = field.role == "transaction" or bool(field.words & TRANSACTION_ABBREVIATIONS)
     is_shared = len(set(field.at(guesses.calls))) < len(guesses.calls) and "event" not in guesses.roles
     return is_named and is_shared and "tid" not in field.words  # a tid may be a thread id

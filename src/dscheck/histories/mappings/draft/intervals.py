@@ -16,13 +16,12 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.lexicon.headers import ADDRESS_WORDS, CLIENT_WORDS
+from dscheck.common.lexicon.times import END_WORDS, START_WORDS
 from dscheck.histories.formats.columns.cells import UNITS
-from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import URL, Field
 from dscheck.histories.mappings.draft.series import (
-    END_WORDS,
-    START_WORDS,
     Numbers,
     Series,
     are_bounds,
@@ -38,8 +37,6 @@ Clients = npt.NDArray[np.intp]
 Groups = dict[Field, Clients]
 """The clients by each field that may name them."""
 
-_CLIENT_WORDS: Final = split_words("client thread worker session conn connection vu goroutine owner tid")
-_ADDRESS_WORDS: Final = split_words("addr address ip remote peer pid user process")
 _ROLE_WORDS: Final = {"invoked": START_WORDS, "returned": END_WORDS}
 _MAX_CONCURRENCY: Final = 64
 """A unit for durations is implausible if it makes more operations than this run at once, on average."""
@@ -295,10 +292,10 @@ def _share_overlapping(intervals: _Intervals, clients: Clients) -> float:
 def _classify_name(field: Field) -> _Name:
     if any(map(URL.match, field.texts)):  # as in ClientRequestURI
         return _Name.OTHER
-    if field.role == "process" or field.words & _CLIENT_WORDS:
+    if field.role == "process" or field.words & CLIENT_WORDS:
         return _Name.CLIENT
     is_ipv4 = all(text.count(".") == 3 for text in field.texts)
-    return _Name.ADDRESS if is_ipv4 or field.words & _ADDRESS_WORDS else _Name.OTHER
+    return _Name.ADDRESS if is_ipv4 or field.words & ADDRESS_WORDS else _Name.OTHER
 
 
 def _is_evidence(field: Field, groups: Groups) -> bool:

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from dscheck.common.lexicon.headers import KEY_WORDS
 from dscheck.histories.formats.columns.inference.missed_roles import is_key_header
-from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field, determines
 from dscheck.histories.mappings.draft.values import collect_values, is_in_url
 from dscheck.specifications.functions import Effect
 
-_KEY_WORDS: Final = split_words("key queue topic lock resource counter object register partition doc pk")
 _MOSTLY: Final = 0.95
 _MANY_READS: Final = 8
 """Fewer reads than this may share a field with their writes by chance."""
@@ -45,7 +44,7 @@ def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
         is_shared and len({key for _, key in read}) > 1 and len({value for value, _ in written}) > count
     )
     is_suggested = is_shared and (is_key_header(field.words) or _is_first_operand(field, guesses))
-    is_named = bool(field.words & _KEY_WORDS) or is_in_url(field, guesses) or is_suggested
+    is_named = bool(field.words & KEY_WORDS) or is_in_url(field, guesses) or is_suggested
     is_certain = is_linked and (is_named or len(read) >= _MANY_READS)
     return (is_certain, is_named, count) if is_linked or is_named else ()
 

@@ -7,13 +7,13 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from dscheck.common.lexicon.cells import FLAG_CELLS, LOG_LEVELS
+from dscheck.common.lexicon.errors import ERROR_TEXT, PLAINLY_MISSING, REFUSED_CONNECTION, TURNED_AWAY_TEXT
+from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS, ERROR_WORDS, TURNED_AWAY_STATUSES
+from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.status.meanings import (
-    BINARY,
-    ERROR_TEXT,
-    PLAINLY_MISSING,
-    REFUSED_CONNECTION,
     Status,
     are_codes,
     classify_code,
@@ -21,20 +21,14 @@ from dscheck.histories.formats.columns.status.meanings import (
     is_code_header,
     is_timeout_error,
     lookup_status,
-    normalise_word,
-    split_words,
 )
 from dscheck.histories.mappings.draft.guesses import Guesses, Reply
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.specifications.functions import ArgumentKind
 
-_NEVER_APPLIED: Final = ("400", "401", "403", "429")
-"""HTTP statuses of requests that were turned away, and say nothing about the data."""
-_TURNED_AWAY: Final = re.compile(r"^(refused|rejected)\W*$|too.?many.?requests|rate.?limit|throttl")
-"""Matches the error messages that mean the same as `_NEVER_APPLIED`."""
-_ERROR_NAMES: Final = split_words("error err errno exception failure threw thrown raised")
-_LEVELS: Final = split_words("debug info warn warning error")
+_ERROR_NAMES: Final = ERROR_WORDS | {"threw", "thrown", "raised"}
+_LEVELS: Final = LOG_LEVELS - {"trace", "notice"}
 _ECONNREFUSED: Final = "111"
 _MAX_UNNAMED_WORDS: Final = 5
 """A field with "ok" among at most this many words may be the outcome, whatever its name."""
@@ -72,12 +66,12 @@ def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
     """List the meanings of the outcome's texts, unless all are statuses that leave no doubt about reads."""
     counts = Counter(text for text in outcome.at(guesses.returns) if text not in guesses.call_words)
     [(usual, _)] = counts.most_common(1)
-    is_code = normalise_word(usual) == "0"
+    is_code = normalise_cell(usual) == "0"
     known = {text: text for text in counts if not is_code and _lookup(text) not in (None, Status.NEGATIVE)}
     if Status.OK not in map(_lookup, known):
         known[usual] = "ok"
         guesses.questions.append(f"Does {outcome.name} mean success if it is {usual!r}? See OUTCOMES.")
-    known |= {text: "fail" for text in known if text in _NEVER_APPLIED}
+    known |= {text: "fail" for text in known if text in TURNED_AWAY_STATUSES}
     if "" in counts:
         known.setdefault("", "unknown")
     if any(known.get(text) != text for text in counts):
@@ -107,14 +101,14 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         text for text in dict.fromkeys(text for _, text in calls) if text not in (*known, *guesses.call_words)
     ]
     for text in unclear:
-        word = normalise_word(text)
+        word = normalise_cell(text)
         is_code = is_code_header(field.words) and are_codes({word})
         status = classify_code(field.words, word) if is_code else None
         if is_timeout_error(word) or status is Status.UNKNOWN:
             guesses.outcomes[text] = "unknown"
         elif (
             REFUSED_CONNECTION.search(word)
-            or (_TURNED_AWAY.search(word) and not guesses.store)  # which may have refused a condition
+            or (re.search(TURNED_AWAY_TEXT, word) and not guesses.store)  # which may have refused a condition
             or (is_code and word == _ECONNREFUSED)
         ):
             guesses.outcomes[text] = "fail"
@@ -123,7 +117,7 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
         elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
             guesses.outcomes[text] = "absent"
         else:
-            guesses.outcomes[text] = "false" if word in BINARY and not is_false_a_failure else "failure"
+            guesses.outcomes[text] = "false" if word in FLAG_CELLS and not is_false_a_failure else "failure"
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
         guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")
@@ -143,7 +137,7 @@ def _guess_reply(guesses: Guesses) -> None:
             # a failed write may have its error in place of its value
             if isinstance(source := guesses.arguments.get(name), Field) and source is not field
         ]
-        words = [normalise_word(text) for text in field.at(rows)]
+        words = [normalise_cell(text) for text in field.at(rows)]
         if errors := set(find_errors_among_results(words, written)):
             failed = [row for row, word in zip(rows, words, strict=True) if word in errors]
             level = next((one for one in guesses.list_free() if _is_level_of(one, failed, rows)), None)
@@ -169,7 +163,7 @@ def _guess_flag(guesses: Guesses) -> None:
 
     def score(field: Field) -> bool:
         texts = set(field.at(guesses.returns))
-        is_flag = len(texts) == 2 and all(len(text) == 1 or text.lower() in BINARY for text in texts)
+        is_flag = len(texts) == 2 and all(len(text) == 1 or text.lower() in FLAG_CELLS for text in texts)
         return is_flag and len(reads) >= _MIN_READS and len(set(field.at(reads))) == 1
 
     if flag := guesses.assign("outcome", score):
@@ -185,18 +179,18 @@ def is_unsuccessful(text: str) -> bool:
 
 
 def _lookup(text: str) -> Status | None:
-    return lookup_status(normalise_word(text))
+    return lookup_status(normalise_cell(text))
 
 
 def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     """Prefer a field of known statuses with a fitting name, and then the most detailed one."""
-    words = Counter(normalise_word(text) for text in field.at(rows) if text)
+    words = Counter(normalise_cell(text) for text in field.at(rows) if text)
     if not words or len(words) > MAX_WORDS or dict in map(type, field.cells):
         return ()
     statuses = {word: lookup_status(word) for word in words}
     successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)
-    is_named = field.role == "outcome" or bool(field.words & {"status", "code", "outcome", "success", "rc"})
-    is_known = all(statuses.values()) and successes > len(rows) / 4 and not words.keys() <= BINARY.keys()
+    is_named = field.role == "outcome" or bool(field.words & COMMON_OUTCOME_WORDS)
+    is_known = all(statuses.values()) and successes > len(rows) / 4 and not words.keys() <= FLAG_CELLS.keys()
     if is_known and all(map(str.isdigit, words)):  # a size may be 200 too
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
     if words.keys() <= _LEVELS:
@@ -208,7 +202,7 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
 
 def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     """Prefer a field that is no log level, and that has error messages in a minority of the records."""
-    texts = [text for text in field.at(rows) if text and normalise_word(text) not in ("0", "false")]
+    texts = [text for text in field.at(rows) if text and normalise_cell(text) not in ("0", "false")]
     is_named = field.role == "error" or bool(field.words & _ERROR_NAMES)
     are_errors = all(
         ERROR_TEXT.search(text) or PLAINLY_MISSING.search(text) for text in map(str.lower, texts)

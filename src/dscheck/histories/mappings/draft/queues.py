@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any
 
+from dscheck.common.lexicon.headers import PRIORITY_WORDS
 from dscheck.histories.mappings.draft.guesses import Guesses, Messages
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.meanings import match_functions
-
-_PRIORITY_WORDS: Final = {"priority", "prio", "score", "rank", "weight"}
 
 
 def guess_queue(guesses: Guesses) -> None:
@@ -36,7 +35,7 @@ def check_queue_order(guesses: Guesses) -> None:
     if not guesses.may_have_priorities or "dequeue" not in guesses.results:
         return
     taken = _count_orders(guesses, "dequeue")
-    is_named = any(one.words & _PRIORITY_WORDS for one in guesses.sample.fields)
+    is_named = any(one.words & PRIORITY_WORDS for one in guesses.sample.fields)
     is_fifo = not is_named and taken["oldest"] >= max(taken["smallest"], taken["largest"])
     guesses.add_question(
         "Are the FUNCTIONS those of a queue, rather than of a priority queue?", is_evident=is_fifo

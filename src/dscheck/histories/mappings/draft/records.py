@@ -7,8 +7,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
+from dscheck.common.lexicon.errors import ERROR_TEXT
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.specifications.functions import Effect

@@ -11,11 +11,14 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from dscheck.common.lexicon.commands import RESULT_MARKS
+from dscheck.common.lexicon.roles import ROLE_HEADERS
+from dscheck.common.lexicon.words import split_name
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty
-from dscheck.histories.formats.columns.mapping import assign_roles, split_header
+from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.mappings.fields import FieldPath, parse_value
-from dscheck.histories.mappings.splitting import RESULT_MARKS, split_fields
+from dscheck.histories.mappings.splitting import split_fields
 from dscheck.histories.sources.files import read_head
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
@@ -53,7 +56,7 @@ class Field:
     @cached_property
     def words(self) -> set[str]:
         """The words of its own name. A word of a text has none."""
-        return split_header(self.path[-1].rpartition(".")[2]) if isinstance(self.path[-1], str) else set()
+        return set(split_name(self.path[-1].rpartition(".")[2])) if isinstance(self.path[-1], str) else set()
 
     @property
     def is_reply(self) -> bool:
@@ -64,7 +67,7 @@ class Field:
     def role(self) -> str | None:
         """The role that its name would give it in a table."""
         roles = assign_roles([self.name], {}).columns if self.words else {}
-        return "event" if self.words <= {"type", "event", "phase"} and roles else next(iter(roles), None)
+        return "event" if self.words <= set(ROLE_HEADERS["event"]) and roles else next(iter(roles), None)
 
     @cached_property
     def texts(self) -> list[str]:

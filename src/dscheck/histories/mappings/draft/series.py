@@ -12,27 +12,27 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.lexicon.times import (
+    BOUND_WORDS,
+    DURATION_GROUP_STEMS,
+    END_WORDS,
+    LATENCY_WORDS,
+    NON_TIME_WORDS,
+    START_WORDS,
+    TIME_WORDS,
+    UNIT_WORDS,
+)
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS
 from dscheck.histories.formats.columns.parsing.times import UNIT_BY_DIGITS
 from dscheck.histories.formats.columns.reading import read_exact_table
-from dscheck.histories.formats.columns.status.meanings import split_words
 from dscheck.histories.mappings.draft.sample import Field
 
 Numbers = npt.NDArray[np.float64]
 """One number for each operation; NaN where it is missing."""
 
-START_WORDS: Final = split_words("start started begin began invoke invoked call sent request req")
-END_WORDS: Final = split_words("end ended finish finished return returned done stop completed")
-_BOUND_WORDS: Final = split_words("start started begin end ended finished")
-"""With a unit these name a time, while `request_ms` may be a duration."""
-_DURATION_WORDS: Final = split_words("duration dur latency elapsed took rt rtt time lat")
-_UNIT_WORDS: Final = {
-    "s": {"s", "sec", "secs", "seconds"},
-    "ms": {"ms", "msec", "millis", "milliseconds"},
-    "us": {"us", "usec", "micro", "micros", "microseconds"},
-    "ns": {"ns", "nano", "nanos", "nanoseconds"},
-}
+_TIME_WORDS: Final = (TIME_WORDS - {"timestamp", "date", "datetime"}) | START_WORDS | END_WORDS
+_DURATION_WORDS: Final = LATENCY_WORDS | {"rt", "time"}
 _MOSTLY: Final = 0.7
 _ENOUGH: Final = 6
 """Fewer numbers often grow together by chance."""
@@ -130,9 +130,9 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
     # Unix times begin with 1 from 2001 to 2033, and those of one log lie close together
     if unit and digits.startswith("1") and high < 1.1 * low and (high > low or field.role):
         return Series(field, numbers, (unit,), is_numeric=True)
-    has_time_word = field.words & {"t", "at", "time", "ts", *START_WORDS, *END_WORDS}
-    is_named = (field.role == "time" or has_time_word) and not field.words & {"id", "bytes", "size"}
-    is_bound = len(field.words) == 2 and field.words & _BOUND_WORDS and len(_list_units(field)) == 1
+    has_time_word = field.words & _TIME_WORDS
+    is_named = (field.role == "time" or has_time_word) and not field.words & NON_TIME_WORDS
+    is_bound = len(field.words) == 2 and field.words & BOUND_WORDS and len(_list_units(field)) == 1
     if (
         field.role in ("invoked", "returned")
         or field.words == {"ts"}
@@ -152,9 +152,7 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
         durations = _parse_with_units(texts, "duration")
         return None if durations is None else Series(field, durations, ("ns",), is_numeric=False)
     units = _list_units(field)
-    is_in_group = len(field.path) > 1 and str(field.path[-2]).lower().startswith(
-        ("latenc", "duration", "timing")
-    )
+    is_in_group = len(field.path) > 1 and str(field.path[-2]).lower().startswith(DURATION_GROUP_STEMS)
     has_unit = len(units) == 1 and len(set(texts)) > 1  # a constant is a setting, such as a timeout
     has_name = field.role == "duration" or is_in_group or bool(field.words & _DURATION_WORDS)
     is_named = has_name or has_unit
@@ -168,7 +166,7 @@ def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
 def _list_units(field: Field) -> tuple[str, ...]:
     """Return the unit in its name, or else all units. A leading `s`, as in `s-port`, is none."""
     own = field.words - {"s"} if re.match(r"s[\W_]", str(field.path[-1])) else field.words
-    return next(((unit,) for unit, words in _UNIT_WORDS.items() if words & own), (*UNITS,))
+    return next(((unit,) for unit, words in UNIT_WORDS.items() if words & own), (*UNITS,))
 
 
 def _parse_numbers(texts: Sequence[str]) -> Numbers | None:

@@ -9,17 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.commands import CREATING_COMMANDS, EXPIRING_COMMANDS, STORE_FUNCTIONS
+from dscheck.common.lexicon.headers import MEASURE_WORDS
+from dscheck.common.lexicon.roles import STORE_ROLE_BY_HEADER
+from dscheck.common.lexicon.times import TTL_UNITS
+from dscheck.common.lexicon.words import normalise_cell, normalise_name, split_name
 from dscheck.histories.formats.columns.cells import UNITS
-from dscheck.histories.formats.columns.key_value.names import FUNCTIONS, TTL_UNITS, simplify
-from dscheck.histories.formats.columns.key_value.requests import EXPIRING_COMMANDS, parse_tag
-from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, STORE_ROLES, list_words
-from dscheck.histories.formats.columns.status.meanings import (
-    BINARY,
-    Status,
-    is_timeout_error,
-    lookup_status,
-    normalise_word,
-)
+from dscheck.histories.formats.columns.key_value.requests import parse_tag
+from dscheck.histories.formats.columns.status.meanings import Status, is_timeout_error, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, Statement, Store
 from dscheck.histories.mappings.draft.results import find_wrapped
 from dscheck.histories.mappings.draft.sample import Field
@@ -71,8 +69,6 @@ _ROLES: Final = {
 }
 _CONDITIONS: Final = ("if_absent", "if_present", "if_none_match", "if_value", "if_match")
 _LISTING_ROLES: Final = ("prefix", "limit", "keys", "more")
-_ROLE_BY_NAME: Final = {name: role for role, names in STORE_ROLES.items() for name in names.split()}
-_CREATING_COMMANDS: Final = ("setnx", "putifabsent")
 _PLAIN_FUNCTIONS: Final = ("get", "put", "cas", "delete")
 _MOSTLY: Final = 0.75
 _MAX_TTL_SECONDS: Final = 10**8
@@ -89,7 +85,7 @@ def find_store(plain: Guesses) -> Store | None:
         for text in dict.fromkeys(function.texts)
         if (command := _find_command(text, plain.function_names.get(text, "")))
     }
-    functions = {FUNCTIONS[command] for command in commands.values()} - {"watch"}
+    functions = {STORE_FUNCTIONS[command] for command in commands.values()} - {"watch"}
     if "put" not in functions or not plain.meanings.keys() <= {plain.function_names.get(t) for t in commands}:
         return None
     taken = [plain.roles[role] for role in ("function", "key", "process") if role in plain.roles]
@@ -103,7 +99,7 @@ def find_store(plain: Guesses) -> Store | None:
         role in fields and fields[role] not in as_cas for role in ("if_match", "if_present", "lease")
     )
     has_commands = not functions <= set(_PLAIN_FUNCTIONS) or any(
-        command in (*_CREATING_COMMANDS, *EXPIRING_COMMANDS) for command in commands.values()
+        command in (*CREATING_COMMANDS, *EXPIRING_COMMANDS) for command in commands.values()
     )
     is_store = has_roles or has_commands or not fields.keys().isdisjoint(("version", "ttl"))
     return Store(commands, fields) if is_store else None
@@ -111,10 +107,10 @@ def find_store(plain: Guesses) -> Store | None:
 
 def _find_command(text: str, name: str) -> str:
     """Return the command at the end of a text such as `kv.SetNX`, or else that of its plain function."""
-    words = list_words(text[-80:])
-    endings = (simplify(text), *("".join(words[start:]) for start in range(len(words)) if name))
+    words = split_name(text[-80:])
+    endings = (normalise_name(text), *("".join(words[start:]) for start in range(len(words)) if name))
     synonyms = (one.name for one in match_functions([text], "versioned-kv").values())
-    return next((one for one in (*endings, simplify(name), *synonyms) if one in FUNCTIONS), "")
+    return next((one for one in (*endings, normalise_name(name), *synonyms) if one in STORE_FUNCTIONS), "")
 
 
 def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str, Field]:
@@ -123,7 +119,7 @@ def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str
     for field in candidates:
         name = _simplify_name(field)
         is_ttl = field.role == "ttl" or "ttl" in field.words or name in ("ex", "px")
-        role = "ttl" if is_ttl else _ROLE_BY_NAME.get(name, "")
+        role = "ttl" if is_ttl else STORE_ROLE_BY_HEADER.get(name, "")
         texts = set(field.texts) - {""}
         is_version = role in ("version", "mod_revision", "revision")
         is_setting = is_version and len(texts) == 1 and all(field.texts)  # as the version of the program
@@ -141,7 +137,7 @@ def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str
 def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
     """Find a version and a condition without usual names: only writes have a field that repeats another."""
     calls = list(plain.iter_operations())
-    reads = [call for name, call, _ in calls if FUNCTIONS.get(simplify(name)) in _READS]
+    reads = [call for name, call, _ in calls if STORE_FUNCTIONS.get(normalise_name(name)) in _READS]
     free = [one for one in plain.list_free() if one not in fields.values() and not _is_minor(one)]
     conditions = [fields[role] for role in ("if_match", "if_value") if role in fields] or free
     for condition in conditions:
@@ -150,7 +146,7 @@ def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
             continue
         for version in [fields["version"]] if "version" in fields else free:
             versions = set(map(_strip, version.at(plain.returns))) - {""}
-            is_version = version is not condition and not versions <= BINARY.keys() and len(versions) > 1
+            is_version = version is not condition and not versions <= FLAG_CELLS.keys() and len(versions) > 1
             if is_version and _holds_mostly(text in versions for text in expected):
                 if fields.get("if_value") is condition:
                     del fields["if_value"]
@@ -159,7 +155,7 @@ def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
 
 
 def _simplify_name(field: Field) -> str:
-    return simplify(str(field.path[-1]).rpartition(".")[2])
+    return normalise_name(str(field.path[-1]).rpartition(".")[2])
 
 
 def _is_minor(field: Field) -> bool:
@@ -177,7 +173,7 @@ def _holds_mostly(tests: Iterable[bool]) -> bool:
 
 def name_commands(guesses: Guesses, store: Store) -> None:
     """Name the functions as those of a store. A cas is a put, since its condition has a field of its own."""
-    functions = {text: FUNCTIONS[command] for text, command in store.commands.items()}
+    functions = {text: STORE_FUNCTIONS[command] for text, command in store.commands.items()}
     guesses.function_names = {
         text: "put" if name == "cas" else name for text, name in functions.items() if name != "watch"
     }
@@ -195,7 +191,9 @@ class _Explanation:
         self._guesses, self._store, self._fields = guesses, store, store.fields
         self._operations = list(guesses.iter_operations())
         version = store.fields.get("version")
-        self._has_revisions = bool(version and _ROLE_BY_NAME.get(_simplify_name(version)) == "mod_revision")
+        self._has_revisions = bool(
+            version and STORE_ROLE_BY_HEADER.get(_simplify_name(version)) == "mod_revision"
+        )
         self._commands = {
             call: store.commands[guesses.roles["function"].texts[call]] for call in guesses.calls
         }
@@ -241,7 +239,7 @@ class _Explanation:
 
     def _is_flag(self, field: Field) -> bool:
         name = _simplify_name(field)
-        return all(normalise_word(text) in ("", name, *BINARY) for text in self._iter_texts(field))
+        return all(normalise_cell(text) in ("", name, *FLAG_CELLS) for text in self._iter_texts(field))
 
     def _is_expected_value(self, field: Field) -> bool:
         written = self._guesses.arguments.get("put")
@@ -261,7 +259,7 @@ class _Explanation:
             return False
         versions = {*map(_strip, version.texts), "0"} - {""}
         is_echo = all(text in ("", other) for text, other in zip(field.texts, version.texts, strict=True))
-        is_named = _ROLE_BY_NAME.get(_simplify_name(field)) == "if_match"
+        is_named = STORE_ROLE_BY_HEADER.get(_simplify_name(field)) == "if_match"
         is_plain = find_wrapped(set(expected) - versions, versions) is None
         return is_named and is_plain and not is_echo and _holds_mostly(one in versions for one in expected)
 
@@ -291,7 +289,7 @@ class _Explanation:
         repeats = [read in written for read in reads if read[:2] in entries]
         versions = {version for *_, version in writes}
         return (
-            _ROLE_BY_NAME.get(_simplify_name(field)) is not None
+            STORE_ROLE_BY_HEADER.get(_simplify_name(field)) is not None
             and all(value for _, value, _ in reads)
             and find_wrapped({version for *_, version in reads} - versions, versions) is None
             and (_holds_mostly(repeats) or (not repeats and "if_match" in self._fields))
@@ -317,12 +315,12 @@ class _Explanation:
             self._guesses.add_question(
                 f"Does each key have its own {field.name}? If the store has one that only rises, write "
                 "versions='revisions'; if it restarts after a deletion, 'reusable'; and else 'tags'.",
-                is_evident=is_rising and _ROLE_BY_NAME.get(name) == "version",
+                is_evident=is_rising and STORE_ROLE_BY_HEADER.get(name) == "version",
             )
 
     def _is_ttl(self, field: Field) -> bool:
         """Return whether the cells are positive durations in a known unit, and choose the tolerance."""
-        own = TTL_UNITS.get("".join(list_words(str(field.path[-1]))[-1:]))
+        own = TTL_UNITS.get("".join(split_name(str(field.path[-1]))[-1:]))
         commands = {command for call, command in self._commands.items() if field.texts[call]}
         units = {own or EXPIRING_COMMANDS.get(command) for command in commands}
         if len(units) != 1 or (unit := units.pop()) is None:
@@ -354,12 +352,12 @@ class _Explanation:
     def _explain_commands(self) -> None:
         """Ask about the commands whose meaning needs more than the fields that were found."""
         guesses, store = self._guesses, self._store
-        store.creating = [text for text, command in store.commands.items() if command in _CREATING_COMMANDS]
+        store.creating = [text for text, command in store.commands.items() if command in CREATING_COMMANDS]
         ttl, conditional = self._fields.get("ttl"), set(self._list_refusable())
         questions = []
         for name, call, end in self._operations:
             command = self._commands[call]
-            if FUNCTIONS[command] == "cas" and end not in conditional:
+            if STORE_FUNCTIONS[command] == "cas" and end not in conditional:
                 questions.append(f"What does {command} expect? Some of its calls have no condition.")
             needs_ttl = command in EXPIRING_COMMANDS or (name == "expire" and command != "persist")
             if needs_ttl and not (ttl and ttl.texts[call]):
@@ -380,9 +378,9 @@ class _Explanation:
             end
             for name, call, end in self._operations
             if name in ("expire", "renew", "revoke")
-            or self._commands[call] in _CREATING_COMMANDS
+            or self._commands[call] in CREATING_COMMANDS
             or any(
-                field.texts[call] and (field not in flags or BINARY.get(field.texts[call].lower(), True))
+                field.texts[call] and (field not in flags or FLAG_CELLS.get(field.texts[call].lower(), True))
                 for field in conditions
                 if name in _WRITES
             )
@@ -390,7 +388,7 @@ class _Explanation:
 
     def _list_statuses(self, end: int) -> list[str]:
         fields = (self._guesses.roles.get(role) for role in ("outcome", "error"))
-        return [normalise_word(field.texts[end]) for field in fields if field and field.texts[end]]
+        return [normalise_cell(field.texts[end]) for field in fields if field and field.texts[end]]
 
     def _has_http_statuses(self) -> bool:
         outcome = self._guesses.roles.get("outcome")
@@ -399,7 +397,7 @@ class _Explanation:
 
     def _may_have_failed(self, end: int) -> bool:
         flag = self._fields.get("succeeded")
-        is_refused = flag is not None and not BINARY.get(flag.texts[end].lower(), True)
+        is_refused = flag is not None and not FLAG_CELLS.get(flag.texts[end].lower(), True)
         return is_refused or any(lookup_status(word) is not Status.OK for word in self._list_statuses(end))
 
     def _check_refusals(self) -> None:

@@ -7,8 +7,17 @@ from collections.abc import Callable, Sequence
 from itertools import product
 from typing import Final
 
-from dscheck.histories.formats.columns.mapping import MEASURE_WORDS
-from dscheck.histories.formats.columns.status.meanings import ERROR_TEXT, split_words
+from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.errors import ERROR_TEXT
+from dscheck.common.lexicon.headers import (
+    AMOUNT_WORDS,
+    BOOLEAN_RESULT_WORDS,
+    EXPECTED_VALUE_WORDS,
+    FIRST_OPERAND_WORDS,
+    MEASURE_WORDS,
+    ONLY_IF_ABSENT,
+    VALUE_WORDS,
+)
 from dscheck.histories.mappings.draft.guesses import Condition, Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import URL, Field, determines, split_list
@@ -18,12 +27,8 @@ from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 Candidates = dict[Field, set[str]]
 """Some fields, each with its values."""
 
-_VALUE_WORDS: Final = split_words("value val body payload data item element member amount delta new")
-_FIRST_WORDS: Final = {"old", "expected", "expect", "from", "src", "source", "prev", "compare"}
-_AMOUNT_WORDS: Final = {"amount", "amt", "delta", "by", "value", "n"}
-_REPLY_WORDS: Final = split_words("reply found acquired granted swapped applied")
 _FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
-_FLAGS: Final = {"true", "false", "t", "f", "0", "1"}
+_FLAGS: Final = FLAG_CELLS.keys() - {"yes", "no"}
 _NUMBER: Final = re.compile(r"-?[0-9.]+")
 _SEVERAL: Final = 3
 """If this many values are both written and read, that is no coincidence."""
@@ -115,7 +120,7 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
         named = next((field for field in guesses.list_free() if field.role == "result"), None)
         read = written if written.role != "argument" else named  # no read has found anything
     is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
-    is_named = written and (written.role or written.words & (_VALUE_WORDS | _AMOUNT_WORDS))
+    is_named = written and (written.role or written.words & (VALUE_WORDS | AMOUNT_WORDS))
     if written and read and not is_named and not is_counter:
         values = collect_values(written, operations.writes)
         repeated = set(values) & set(collect_values(read, operations.reads))
@@ -193,7 +198,7 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
         points = 0.0
         if field.role in (role, "value"):
             points += 2
-        elif field.words & _VALUE_WORDS or (role == "result" and field.is_reply) or is_generated_id:
+        elif field.words & VALUE_WORDS or (role == "result" and field.is_reply) or is_generated_id:
             points += 1
         if others and not field.share_filled(others):
             points += 1
@@ -224,7 +229,7 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
 
 def _may_be_amount(field: Field, values: set[str]) -> bool:
     is_argument = field.words == {"arg"} and all(map(_NUMBER.fullmatch, values))
-    return is_argument or (field.role != "call" and bool(field.role or field.words & _AMOUNT_WORDS))
+    return is_argument or (field.role != "call" and bool(field.role or field.words & AMOUNT_WORDS))
 
 
 def _may_be_key(field: Field, rival: Field, operations: _Operations) -> bool:
@@ -242,9 +247,11 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
     shared = shared if isinstance(shared, Field) and shared.share_filled(calls) > 0.5 else None
     own = operations.list_own_fields(function, guesses.calls)
     flags = [field for field in own if {text.lower() for text in field.at(calls)} <= {*_FLAGS, ""}]
-    operands = [field for field in own if field not in flags or field.words & (_FIRST_WORDS | _AMOUNT_WORDS)]
+    operands = [
+        field for field in own if field not in flags or field.words & (FIRST_OPERAND_WORDS | AMOUNT_WORDS)
+    ]
     argument = _build_argument(function, shared, operands, calls)
-    if isinstance(argument, tuple) and not argument[0].words & _FIRST_WORDS:
+    if isinstance(argument, tuple) and not argument[0].words & FIRST_OPERAND_WORDS:
         argument = _order_old_and_new(guesses, name, argument)
     if argument is not None:
         guesses.arguments[name] = argument
@@ -263,14 +270,15 @@ def _build_argument(
     is_compound = shared is not None and isinstance(parse_value(shared.cells[calls[0]]), list | tuple | dict)
     # the old value of a cas, and the source of a transfer, come first
     fields = sorted(
-        dict.fromkeys([*own, *filter(None, [shared])]), key=lambda field: not field.words & _FIRST_WORDS
+        dict.fromkeys([*own, *filter(None, [shared])]),
+        key=lambda field: not field.words & FIRST_OPERAND_WORDS,
     )
     if function.argument is ArgumentKind.OLD_AND_NEW and not is_compound:
         return tuple(fields) if len(fields) == 2 else None
     if function.argument is ArgumentKind.TRANSFER and not is_compound:
-        fields.sort(key=lambda field: bool(field.words & _AMOUNT_WORDS))
+        fields.sort(key=lambda field: bool(field.words & AMOUNT_WORDS))
         return dict(zip(("from", "to", "amount"), fields, strict=True)) if len(fields) == 3 else None
-    named = [field for field in own if field.words & (_VALUE_WORDS | _AMOUNT_WORDS)]
+    named = [field for field in own if field.words & (VALUE_WORDS | AMOUNT_WORDS)]
     return shared or (named[0] if named and _has_argument(function) else None)
 
 
@@ -285,7 +293,7 @@ def _order_old_and_new(guesses: Guesses, name: str, pair: tuple[Field, ...]) -> 
     repeats = {field: sum(text in written for text in field.at(calls)) for field in pair}
     old, new = sorted(pair, key=repeats.__getitem__, reverse=True)
     question = f"Is {old.name} the value that {name} expects, and {new.name} the new one?"
-    is_named = new.role == "value" and not old.words & _VALUE_WORDS and not repeats[new]
+    is_named = new.role == "value" and not old.words & VALUE_WORDS and not repeats[new]
     guesses.add_question(question, is_evident=is_named or repeats[old] > 2 * repeats[new])
     return old, new
 
@@ -295,7 +303,9 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     guesses = operations.guesses
     returns = operations.select(guesses.returns, lambda other: other == function)
     shared = [field for field in guesses.results.values() if field is not guesses.arguments.get(name)]
-    named = [field for field in guesses.list_free() if field.role == "result" or field.words & _REPLY_WORDS]
+    named = [
+        field for field in guesses.list_free() if field.role == "result" or field.words & BOOLEAN_RESULT_WORDS
+    ]
     argument = guesses.arguments.get(name)
     operands = argument if isinstance(argument, tuple) else ()
     for field in (*shared, *named, *operations.list_own_fields(function, guesses.returns)):
@@ -313,9 +323,6 @@ def is_in_url(field: Field, guesses: Guesses) -> bool:
     return parent is not None and not field.words and bool(URL.match(parent.texts[guesses.calls[0]]))
 
 
-_IF_ABSENT: Final = re.compile(r"\bnx\b|none.?match|not.?exist|absent|\bcreate\b", re.IGNORECASE)
-"""Matches the words for "only if absent" in Redis, HTTP, DynamoDB and Java."""
-_EXPECTED: Final = {"match", "if", "where", "expected", "old"}
 _MOSTLY: Final = 0.75
 
 
@@ -333,7 +340,7 @@ def guess_condition(guesses: Guesses) -> None:
         values = collect_values(field, writes)
         texts = {text.lower() for text in field.at(writes)} - {""}
         repeated = sum(value in written for value in values)
-        if field.words & _EXPECTED:
+        if field.words & EXPECTED_VALUE_WORDS:
             is_expected = repeated > 0
         else:  # a flag of 0 and 1 may repeat written values by chance
             is_expected = repeated > _MOSTLY * len(values) and not texts <= _FLAGS
@@ -343,7 +350,7 @@ def guess_condition(guesses: Guesses) -> None:
         is_absent = (
             len(texts) == 1
             and texts.isdisjoint(("false", "0"))
-            and _IF_ABSENT.search(f"{field.name} {texts}")
+            and re.search(ONLY_IF_ABSENT, f"{field.name} {texts}")
         )
         if (is_expected and not is_echo) or is_absent:
             conditional = [row for row in writes if field.texts[row]]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import dis
 import inspect
-import re
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -15,6 +14,7 @@ from types import MethodType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.lexicon.members import UNSAFE_DISCLAIMER
 from dscheck.specifications.meanings import list_names
 from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, IN_PLACE_OPERATORS, ITERATE, SETTER
@@ -30,8 +30,6 @@ _OPERATORS: Final = (
     "__int__",
     "__float__",
 )
-_DISCLAIMER: Final = re.compile(r"not thread.?safe|unsafe|caller must|must hold|not synchroni", re.IGNORECASE)
-"""An iteration, in-place operator or setter whose docstring matches this is not used by default."""
 _CONSUMING_NAMES: Final = list_names(lambda one: one.takes_element) | {"get", "popitem", "wait", "recv"}
 """An `__iter__` that uses one of these may remove items or wait, and is then not one operation."""
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
@@ -131,7 +129,7 @@ def _iter_implicit_members(instance: Any) -> Iterator[tuple[str, Member]]:
     for name, definition in vars(cls).items():
         is_setter = isinstance(definition, property) and name[0] != "_"
         function = definition.fset if is_setter else definition
-        if not inspect.isfunction(function) or _DISCLAIMER.search(function.__doc__ or ""):
+        if not inspect.isfunction(function) or UNSAFE_DISCLAIMER.search(function.__doc__ or ""):
             continue
         if not any(one.opname in _RETURNS for one in dis.get_instructions(function)):
             continue  # it only raises

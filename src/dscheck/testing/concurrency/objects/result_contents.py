@@ -7,17 +7,11 @@ import reprlib
 import sys
 from typing import Any, Final
 
+from dscheck.common.lexicon.members import ID_WORDS, VOLATILE_WORDS
 from dscheck.testing.concurrency.objects.introspection import get_attributes
 from dscheck.testing.concurrency.objects.object_graph import iter_parts
 from dscheck.testing.concurrency.objects.operations import Field, Opaque, take_snapshot
 
-_VOLATILE_WORD: Final = re.compile(
-    "time|timestamp|ts|at|date|created|started|elapsed|duration|latency|ms|ns|"
-    "cache|cached|hit|thread|worker|owner|attempts|retries"
-)
-"""Such fields may rightly depend on how calls overlap, which no sequential run can show."""
-_ID_WORDS: Final = frozenset({"id", "ident", "uuid", "uid", "guid", "token", "nonce", "seq", "serial"})
-"""Such fields are compared up to a renaming, so only duplicates matter."""
 _VOLATILE_TEXT: Final = re.compile(r"\d{4}|[0-9a-f]{8}|\d:\d\d|Thread|Task-")
 """Addresses, random names, times of day and the names of threads."""
 _MAX_NUMBER: Final = 10_000
@@ -58,7 +52,7 @@ def _read(value: Any, shared: set[int], depth: int) -> Opaque:
 
 def _read_field(cls: type, name: str, value: Any, shared: set[int], depth: int) -> Field:
     label, wrapper = f"{cls.__name__}.{name}", _read(value, shared, depth)
-    if _ID_WORDS.isdisjoint(name.lower().split("_")):
+    if ID_WORDS.isdisjoint(name.lower().split("_")):
         return Field(label, wrapper)
     # Opaque objects are compared by identity, up to a renaming. Interning makes equal ids one object.
     is_plain = type(value) in (int, str, bytes) and wrapper.contents is not None
@@ -73,4 +67,4 @@ def format_contents(value: object) -> str:
 
 def _is_data(cls: type, name: str) -> bool:
     is_public = name[0] != "_" or isinstance(getattr(cls, name[1:], None), property)
-    return is_public and not any(map(_VOLATILE_WORD.fullmatch, name.lower().split("_")))
+    return is_public and VOLATILE_WORDS.isdisjoint(name.lower().split("_"))

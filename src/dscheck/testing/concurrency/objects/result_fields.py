@@ -7,7 +7,6 @@ snapshots, in which a plain value is a pair of its class name and its contents; 
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
@@ -17,14 +16,11 @@ from math import inf
 from typing import Any, Final
 
 from dscheck.common.errors import ControlFlow
+from dscheck.common.lexicon.members import CONTENTION_WORDS, IN_PROGRESS_WORDS, STATISTIC_WORDS, WAIT_VERBS
+from dscheck.common.lexicon.words import split_identifier
 from dscheck.testing.concurrency.objects.operations import CallRecord, Field, Opaque, are_equivalent
 
 _NUMBER_CLASSES: Final = ("builtins.int", "builtins.float", "builtins.bool")
-_WAIT_WORDS: Final = frozenset({"waits", "waited", "contended", "contention", "contentions", "stalls"})
-_WAIT_VERBS: Final = frozenset({"wait", "blocked", "queued"})
-"""These name a statistic only together with one of the measures."""
-_MEASURES: Final = frozenset({"count", "total", "time", "seconds", "ms", "ns", "duration", "max"})
-_IN_PROGRESS_WORDS: Final = frozenset({"waiting", "waiters", "pending", "tasks", "flight", "inflight"})
 
 
 class VolatileFieldsFound(ControlFlow):
@@ -122,9 +118,9 @@ def relax_wait_statistics(operations: Sequence[CallRecord]) -> tuple[list[CallRe
     def relax(overlapping: int, name: str, snapshot: Any) -> Any:
         if isinstance(snapshot, Opaque):
             return Opaque(snapshot.value, relax(overlapping, name, snapshot.contents))
-        words = {word.lower() for word in re.split("_|(?<=[a-z])(?=[A-Z])", name.rpartition(".")[2])}
-        is_lasting = words & _WAIT_WORDS or (words & _WAIT_VERBS and words & _MEASURES)
-        if not is_lasting and not words & _IN_PROGRESS_WORDS:
+        words = set(split_identifier(name.rpartition(".")[2]))
+        is_lasting = words & CONTENTION_WORDS or (words & WAIT_VERBS and words & STATISTIC_WORDS)
+        if not is_lasting and not words & IN_PROGRESS_WORDS:
             return snapshot
         slack = inf if is_lasting else overlapping
         if not slack or not (number := _get_number(snapshot)):

@@ -12,13 +12,16 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.formatting import join_with_and
+from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.commands import TRANSACTION_MARKERS
+from dscheck.common.lexicon.headers import ATTRIBUTE_WORDS, POSSIBLE_KEY_WORDS, SCOPE_WORDS, TRANSACTION_WORDS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_fraction
 from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
-from dscheck.histories.formats.columns.functions import MARKERS, returns_value
+from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
-from dscheck.histories.formats.columns.mapping import SIZE_WORDS, assign_roles
-from dscheck.histories.formats.columns.status.meanings import BINARY, lookup_status, split_words
+from dscheck.histories.formats.columns.mapping import assign_roles
+from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import NIL, Values
@@ -27,17 +30,8 @@ from dscheck.specifications.meanings import declared_functions
 
 _KEYLESS_TYPES: Final = ("cas-register", "mutex", "set", "queue", "stack", "counter", "append-list")
 """Each function of these data types acts on one object, which needs no key if it is the only one."""
-_SCOPES: Final = split_words(
-    "table bucket namespace ns keyspace tenant db database collection field queue topic stream channel "
-    "subject"
-)
-_KEYS: Final = _SCOPES | split_words(
-    "key keys pk item name path uri url resource account doc document row record entity obj object reg "
-    "register var cell slot address addr location loc lock file sku partition counter set list target"
-)
-_ATTRIBUTES: Final = SIZE_WORDS | {"time", "count", "code", "status", "type", "ms", "at"}
-"""A header with one of these words, such as `tx_status`, is not a transaction id."""
-_TRANSACTIONS: Final = {"tx", "txn", "trx", "xid", "txid", "xact", "trans", "transaction", "gtid", "uow"}
+_SCOPES: Final = SCOPE_WORDS | {"field", "stream", "channel", "subject"}
+_KEYS: Final = _SCOPES | POSSIBLE_KEY_WORDS
 _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.OLD_AND_NEW,
     ArgumentKind.MEMBER_AND_SCORE,
@@ -109,7 +103,7 @@ def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
         return
     rows_per_operation = 2 if table.has("event") else 1
     for column in unused:
-        if column.names & _TRANSACTIONS and not column.names & _ATTRIBUTES:
+        if column.names & TRANSACTION_WORDS and not column.names & ATTRIBUTE_WORDS:
             rows = column.filled & table.calls.mark_named()
             if rows.sum() > count_groups(column.cells.codes[rows]) * rows_per_operation:
                 yield _ask_role(column, "transaction")
@@ -181,7 +175,7 @@ def check_missing_keys(table: Table, kind: RowKind, calls: Mask) -> None:
     if not is_empty.any() or is_empty[calls].all():
         return
     if kind is RowKind.STEP:
-        needs_key = table.calls.names.map(lambda name: name not in MARKERS, np.bool_)
+        needs_key = table.calls.names.map(lambda name: name not in TRANSACTION_MARKERS, np.bool_)
     else:
         keyed = _list_functions(("kv", *_KEYLESS_TYPES))
         needs_key = calls & table.calls.mark(lambda function: function.name in keyed)
@@ -217,7 +211,7 @@ def _list_functions(datatypes: Sequence[str]) -> set[str]:
 
 
 def _is_status(word: str) -> bool:
-    return word not in BINARY and not word.isdigit() and lookup_status(word) is not None
+    return word not in FLAG_CELLS and not word.isdigit() and lookup_status(word) is not None
 
 
 def _is_compound(cell: Any) -> bool:

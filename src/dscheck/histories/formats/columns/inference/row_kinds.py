@@ -9,29 +9,16 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.lexicon.commands import CALL_EVENTS, RETURN_EVENTS, TRANSACTION_MARKERS, TRANSACTION_VERBS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_empty, parse_status
 from dscheck.histories.formats.columns.fields import Field, combine, count_groups
-from dscheck.histories.formats.columns.functions import MARKERS, STEPS
+from dscheck.histories.formats.columns.functions import STEPS
 from dscheck.histories.formats.columns.mapping import assign_roles
-from dscheck.histories.formats.columns.status.meanings import (
-    Status,
-    lookup_declared,
-    lookup_status,
-    split_words,
-)
+from dscheck.histories.formats.columns.status.meanings import Status, lookup_declared, lookup_status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column
 
-CALLS: Final = split_words(
-    "invoke invoked invocation call calling start started starting begin began request requested req send "
-    "sent enter entered entry before issued"
-)
-RETURNS: Final = split_words(
-    "return returned end ended finish finished response resp reply replied received exit exited after "
-    "complete completed answer answered"
-)
-"""Words that mark a return without giving its outcome."""
 DERIVED_ID: Final = "of row "
 """The prefix of the id that is made up for a transaction whose rows have none."""
 _NON_EVENT_ROLES: Final = (
@@ -85,7 +72,7 @@ def with_event_column(table: Table) -> Table:
         return table
     first, *others = candidates
     for other in others:
-        if (other.words.map(CALLS.__contains__) != first.words.map(CALLS.__contains__)).any():
+        if (other.words.map(CALL_EVENTS.__contains__) != first.words.map(CALL_EVENTS.__contains__)).any():
             problem = f"{first.header!r} and {other.header!r} may both distinguish calls from returns"
             raise HistoryError(problem, fix=f"choose one: {{columns=event={first.header}}}")
     most_detailed = max(candidates, key=lambda column: len(column.vocabulary))
@@ -95,21 +82,21 @@ def with_event_column(table: Table) -> Table:
 
 def parse_event(word: str) -> Status | None:
     """Return None for a call, and the status of a return. Raises ValueError for an unknown word."""
-    if word in CALLS:
+    if word in CALL_EVENTS:
         return None
     try:
-        return lookup_declared(word) or (None if word in RETURNS else parse_status(word)) or Status.OK
+        return lookup_declared(word) or (None if word in RETURN_EVENTS else parse_status(word)) or Status.OK
     except ValueError as error:
-        raise ValueError(f"{error}; the words for a call are {', '.join(sorted(CALLS))}") from None
+        raise ValueError(f"{error}; the words for a call are {', '.join(sorted(CALL_EVENTS))}") from None
 
 
 def _has_events(column: Field) -> bool:
     words = set(column.words.distinct)
-    return bool(words & CALLS and words - CALLS) and all(map(_is_event_word, words))
+    return bool(words & CALL_EVENTS and words - CALL_EVENTS) and all(map(_is_event_word, words))
 
 
 def _is_event_word(word: str) -> bool:
-    return word in CALLS or word in RETURNS or bool(lookup_status(word) or lookup_declared(word))
+    return word in CALL_EVENTS or word in RETURN_EVENTS or bool(lookup_status(word) or lookup_declared(word))
 
 
 def _check_unrecognised_events(table: Table, columns: list[Field]) -> None:
@@ -120,7 +107,9 @@ def _check_unrecognised_events(table: Table, columns: list[Field]) -> None:
         sample = column.with_cells(column.cells[:_SAMPLE_ROWS]) if column.is_varied else column
         words = sample.vocabulary
         unknown = next((word for word in sample.words.distinct if word and not _is_event_word(word)), "")
-        if unknown and ((words & CALLS and words & RETURNS) or _has_paired_rows(table, column.cells)):
+        if unknown and (
+            (words & CALL_EVENTS and words & RETURN_EVENTS) or _has_paired_rows(table, column.cells)
+        ):
             problem = (
                 f"{column.header} seems to distinguish calls from returns, "
                 f"but {unknown[:40]!r} is not recognised"
@@ -182,7 +171,7 @@ def has_row_ids(table: Table) -> bool:
 def with_transaction_ids(table: Table) -> Table:
     """Give each row the id of its transaction, or drop the role if "transactions" are single requests."""
     names = set(table.calls.names.distinct)
-    has_markers = names & {*MARKERS.values(), "rollback"} and names & STEPS.keys()
+    has_markers = names & TRANSACTION_VERBS and names & STEPS.keys()
     if has_markers and table.has("process", "key") and not table.has("micro") and not table.has("event"):
         ids = Column.of(_iter_transaction_ids(table))
         if table.has("transaction"):
@@ -201,7 +190,7 @@ def _iter_transaction_ids(table: Table) -> Iterator[Any]:
 
     A row outside any transaction is a transaction by itself.
     """
-    markers = table.calls.names.recode(MARKERS.get)
+    markers = table.calls.names.recode(TRANSACTION_MARKERS.get)
     has_begins = "begin" in markers
     logged = table.fields["transaction"].cells if table.has("transaction") else [None] * len(markers)
     current: dict[int, Any] = {}

@@ -9,12 +9,14 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.account import Guess
+from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.commands import CALL_EVENTS
+from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Field, check_rows, combine
 from dscheck.histories.formats.columns.inference import missed_roles
 from dscheck.histories.formats.columns.inference.questions import Questions
 from dscheck.histories.formats.columns.inference.row_kinds import (
-    CALLS,
     RowKind,
     choose_row_kind,
     has_retry_ids,
@@ -32,7 +34,7 @@ from dscheck.histories.formats.columns.status.evidence import (
     parse_statuses,
     with_outcome_column,
 )
-from dscheck.histories.formats.columns.status.meanings import BINARY, Status, normalise_word
+from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.table import OPERATION_ROLES, Table
 from dscheck.histories.history import NEVER
 from dscheck.histories.sources.column import Column, Mask
@@ -83,7 +85,7 @@ def infer_schema(table: Table) -> Schema:
     unused = tuple(table.all_fields[index] for index in table.roles.find_unused(table.roles.columns))
     is_call = np.ones(len(table.lines), np.bool_)
     if table.has("event"):
-        is_call = table.fields["event"].words.map(CALLS.__contains__, np.bool_)
+        is_call = table.fields["event"].words.map(CALL_EVENTS.__contains__, np.bool_)
     _check_rows(table, kind, unused, is_call, questions)
     with questions.collect():
         statuses, status_guesses = parse_statuses(table)
@@ -107,7 +109,7 @@ def rename_functions(table: Table) -> Table:
     if not vocabulary.functions or not table.has("function"):
         return table
     cells = table.fields["function"].cells
-    renamed = cells.recode(lambda cell: vocabulary.functions.get(normalise_word(cell), cell))
+    renamed = cells.recode(lambda cell: vocabulary.functions.get(normalise_cell(cell), cell))
     return table.with_cells({"function": renamed})
 
 
@@ -125,7 +127,7 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
         return table
     for index in table.roles.find_unused(table.roles.columns):
         column = table.all_fields[index]
-        if column.header in ("final", "final_read") and column.vocabulary <= BINARY.keys():
+        if column.header in ("final", "final_read") and column.vocabulary <= FLAG_CELLS.keys():
             return table.with_role("final", index)
     return table
 

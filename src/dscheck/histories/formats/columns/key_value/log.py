@@ -10,6 +10,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess, Omission
+from dscheck.common.lexicon.cells import PLACEHOLDERS, UNSET_CELLS
 from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.fields import Field, Rows, check_rows
 from dscheck.histories.formats.columns.key_value.names import REPLY_ROLES
@@ -20,9 +21,9 @@ from dscheck.histories.history import OK, History
 from dscheck.histories.sources.column import MISSING, Column, Mask
 from dscheck.histories.values import NIL, Codes
 
-_DEFAULTS: Final = ("", "0", "false", "[]")
+_DEFAULTS: Final = (UNSET_CELLS - {"-1"}) | {"", "[]"}
 """What loggers write for a field that a function does not have."""
-_PLACEHOLDERS: Final = ("-", "n/a", "unknown")
+_PLACEHOLDERS: Final = PLACEHOLDERS | {"unknown"}
 """What they write for a version that is not there."""
 
 

@@ -5,53 +5,41 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 import numpy as np
 
+from dscheck.common.lexicon.commands import STORE_FUNCTIONS
+from dscheck.common.lexicon.roles import (
+    NEUTRAL_GROUPS,
+    REPLY_GROUPS,
+    REQUEST_GROUPS,
+    STORE_ROLE_BY_HEADER,
+    STORE_ROLES,
+    TTL_HEADER,
+)
+from dscheck.common.lexicon.words import normalise_name, split_name
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import returns_value
-from dscheck.histories.formats.columns.mapping import STORE_ROLES, assign_roles, list_words
-from dscheck.histories.formats.columns.status.meanings import split_words
+from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Mask
 
-COMMANDS: Final = {
-    "get": "get read r load lookup find getobject",
-    "head": "head exists headobject",
-    "put": "put set write w store putobject setnx putifabsent setex psetex",
-    "cas": "cas compareandset compareandswap",
-    "delete": "delete del remove deleteobject",
-    "list": "list range listobjects listobjectsv2",
-    "expire": "expire redisexpire pexpire touch persist",
-    "grant": "grant leasegrant",
-    "renew": "renew keepalive leasekeepalive",
-    "revoke": "revoke leaserevoke",
-    "watch": "watch watchevent",
+REPLY_ROLES: Final = {
+    "version",
+    "mod_revision",
+    "create_revision",
+    "writes",
+    "revision",
+    "succeeded",
+    "previous",
+    "count",
+    "keys",
+    "more",
+    "change",
 }
-FUNCTIONS: Final = {name: function for function, names in COMMANDS.items() for name in names.split()}
-"""The function of each command."""
-TTL_UNITS: Final = {
-    **dict.fromkeys(("s", "sec", "secs", "seconds", "ex"), "s"),
-    **dict.fromkeys(("ms", "millis", "milliseconds", "px"), "ms"),
-    "us": "us",
-    "ns": "ns",
-}
-"""The unit that the last word of a header implies."""
-REPLY_ROLES: Final = split_words(
-    "version mod_revision create_revision writes revision succeeded previous count keys more change"
-)
 
-_ROLES: Final = {name: role for role, names in STORE_ROLES.items() for name in names.split()}
-_TTL: Final = re.compile(rf"ex|px|(ttl|timetolive|expires?(in|after))({'|'.join(TTL_UNITS)})?")
-_REQUESTS: Final = {"request", "req", "input", "args", "params", "options", "opts"}
-_REPLIES: Final = {"response", "resp", "reply", "output", "result"}
-_WRAPPERS: Final = {"header", "headers", "grpc", "attributes", "fields"}
-
-
-def simplify(name: Any) -> str:
-    """Drop case and punctuation."""
-    return re.sub(r"[\W_]+", "", str(name).lower())
+_TTL: Final = re.compile(TTL_HEADER)
 
 
 def find_candidates(table: Table) -> dict[str, list[Field]]:
@@ -75,11 +63,11 @@ def find_candidates(table: Table) -> dict[str, list[Field]]:
 
 def with_value_columns(table: Table) -> Table:
     """Take `body` as the value and `reply` as the result, if most reads then return what was written."""
-    functions = table.calls.names.recode(lambda name: FUNCTIONS.get(simplify(name), ""))
+    functions = table.calls.names.recode(lambda name: STORE_FUNCTIONS.get(normalise_name(name), ""))
     is_get, is_put = (functions.map(name.__eq__, np.bool_) for name in ("get", "put"))
     for index in table.roles.find_unused(table.roles.columns):
         column = table.all_fields[index]
-        role = {"body": "value", "reply": "result"}.get(simplify(column.header))
+        role = {"body": "value", "reply": "result"}.get(normalise_name(column.header))
         if role is None or table.has(role) or role in table.named:
             continue
         written = set(map(str, (table.argument_field or column).cells.take(is_put).distinct))
@@ -92,7 +80,7 @@ def with_value_columns(table: Table) -> Table:
 
 def _has_only_uploads(table: Table, column: Field, is_get: Mask) -> bool:
     """Return whether exactly the calls of PutObject fill the column, and no read finds an object."""
-    is_upload = table.calls.names.map(lambda name: simplify(name) == "putobject", np.bool_)
+    is_upload = table.calls.names.map(lambda name: normalise_name(name) == "putobject", np.bool_)
     if not table.has("outcome") or not is_upload.any() or (column.filled != is_upload).any():
         return False
     return set(table.fields["outcome"].words.take(is_get).distinct) <= {"404"}
@@ -101,6 +89,7 @@ def _has_only_uploads(table: Table, column: Field, is_get: Mask) -> bool:
 def _guess_role(header: str) -> str:
     """Return the role of a header such as `response.etag`; "" for others, such as `app.version`."""
     parents, _, name = header.rpartition(".")
-    role = "ttl" if _TTL.fullmatch(simplify(name)) else _ROLES.get(simplify(name), "")
-    allowed = _WRAPPERS | (_REPLIES if role in REPLY_ROLES else _REQUESTS)
-    return role if allowed.issuperset(list_words(parents)) else ""
+    name = normalise_name(name)
+    role = "ttl" if _TTL.fullmatch(name) else STORE_ROLE_BY_HEADER.get(name, "")
+    allowed = NEUTRAL_GROUPS | (REPLY_GROUPS if role in REPLY_ROLES else REQUEST_GROUPS)
+    return role if allowed.issuperset(split_name(parents)) else ""

@@ -9,21 +9,17 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from dscheck.common.account import Guess, Omission
+from dscheck.common.lexicon.commands import CREATING_COMMANDS, STORE_COMMANDS, STORE_FUNCTIONS
+from dscheck.common.lexicon.roles import STORE_ROLES
+from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
 from dscheck.histories.formats.columns.key_value import replies, requests, versions
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.names import (
-    COMMANDS,
-    FUNCTIONS,
-    find_candidates,
-    simplify,
-    with_value_columns,
-)
+from dscheck.histories.formats.columns.key_value.names import find_candidates, with_value_columns
 from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, Details
-from dscheck.histories.formats.columns.mapping import STORE_ROLES
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import read_event_rows
@@ -86,8 +82,8 @@ def recognise(table: Table) -> Recognised | None:
 
     Raises HistoryError if it has, but is not understood.
     """
-    commands = table.calls.names.recode(simplify)
-    unknown = sorted(set(commands.distinct) - FUNCTIONS.keys() - {""})
+    commands = table.calls.names.recode(normalise_name)
+    unknown = sorted(set(commands.distinct) - STORE_FUNCTIONS.keys() - {""})
     is_named = any(map(table.named.get, STORE_ROLES))
     if not table.has("function", "key") or table.has("micro"):
         if is_named:
@@ -95,12 +91,12 @@ def recognise(table: Table) -> Recognised | None:
                 "each row needs a function and a key", fix="use {columns=function=...,key=...}"
             )
         return None
-    is_store = "put" in map(FUNCTIONS.get, commands.distinct)
+    is_store = "put" in map(STORE_FUNCTIONS.get, commands.distinct)
     if unknown and not (is_named or (is_store and needs_versioned(table))):
         return None
     candidates = find_candidates(table)
     if unknown and (is_named or candidates.keys() - {"change"}):
-        fix = f"use a mapping, or {{functions=OLD=NEW}} if it is one of {', '.join(COMMANDS)}"
+        fix = f"use a mapping, or {{functions=OLD=NEW}} if it is one of {', '.join(STORE_COMMANDS)}"
         raise HistoryError(f"{unknown[0][:40]!r} is no command of a key-value table", fix=fix)
     if unknown or not (candidates.keys() - {"change"} or needs_versioned(table)):
         return None
@@ -145,7 +141,7 @@ def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[st
         )
         table = replace(table, roles=roles, columns=[*table.columns, Column.repeat(None, len(table.lines))])
         table = table.with_role("value", len(table.columns) - 1)
-    functions = commands.recode(FUNCTIONS.get).recode(lambda name: renamed.get(name, name))
+    functions = commands.recode(STORE_FUNCTIONS.get).recode(lambda name: renamed.get(name, name))
     if "prefix" in candidates:
         is_range = candidates["prefix"][0].filled & table.fields["key"].cells.mark_empty()
         functions = combine(
@@ -202,7 +198,7 @@ def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[
 
 
 def _read_details(log: Log) -> None:
-    creates = log.mark_commands("setnx", "putifabsent")
+    creates = log.mark_commands(*CREATING_COMMANDS)
     log.details.arguments.add("if_absent", creates, log.history.values.code(True))
     _read_columns(log, _REQUEST_READERS)
     requests.check_requests(log)
@@ -246,9 +242,9 @@ def _finish(log: Log, schema: Schema, cells: Cells) -> Recognised:
         is_answered,
     )
     renamed = [
-        Guess(FUNCTIONS[command], command)
+        Guess(STORE_FUNCTIONS[command], command)
         for command in log.commands.distinct
-        if command != FUNCTIONS[command]
+        if command != STORE_FUNCTIONS[command]
     ]
     replaced = {guess.name for guess in log.guesses}
     guesses = (*(guess for guess in schema.guesses if guess.name not in replaced), *renamed, *log.guesses)

@@ -7,12 +7,15 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess
+from dscheck.common.lexicon.commands import WATCH_EVENTS, ZERO_IF_REFUSED_COMMANDS
+from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL
+from dscheck.common.lexicon.outcomes import APPLIED_REPLIES, REFUSED_REPLIES
+from dscheck.common.lexicon.words import normalise_cell, normalise_name
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.formats.columns.cells import parse_identifier, parse_value
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.key_value.requests import (
     LEASE_FUNCTIONS,
     encode_stored_values,
@@ -20,18 +23,14 @@ from dscheck.histories.formats.columns.key_value.requests import (
     parse_flag,
 )
 from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, UNSET, Maps
-from dscheck.histories.formats.columns.status.meanings import LIKELY_REFUSAL, REFUSAL, Status, normalise_word
+from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, NEVER, OK
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
 
 _NEEDING_A_TARGET: Final = ("expire", "renew", "revoke")
 _HTTP_SUCCESS: Final = r"^20[0146]$"
-_YES: Final = (True, 1, "OK", "ok", "STORED")
-_NO: Final = (False, 0, "NOT_STORED")
 _CONDITION_ROLES: Final = ("if_absent", "if_present", "if_value", "if_match", "if_none_match")
-_CHANGES: Final = {"put": True, "added": True, "modified": True, "delete": False, "deleted": False}
-"""Whether the key exists after each kind of event."""
 
 
 def _get_replies(log: Log) -> Codes:
@@ -107,7 +106,7 @@ def _read_refusing_statuses(log: Log) -> Mask:
 def _mark_set_replies(log: Log, reply: str) -> Mask:
     """Return a mask of the calls of SET with this text in a column `reply` that serves as the outcome."""
     column = log.table.fields.get("outcome")
-    if column is None or simplify(column.header) != "reply" or log.table.error_fields:
+    if column is None or normalise_name(column.header) != "reply" or log.table.error_fields:
         return np.zeros(len(log.history), np.bool_)
     rows: Mask = column.cells.take(log.returns).map(lambda cell: cell == reply, np.bool_)
     return rows & log.mark_commands("set")
@@ -129,11 +128,13 @@ def _read_acknowledgements(log: Log, rows: Mask) -> tuple[Mask, Mask]:
     replies, code = _get_replies(log), log.history.values.code
     if log.is_result_shared("version", "mod_revision", "revision", "previous"):
         rows = np.zeros_like(rows)
-    yes, no, is_nil = (rows & _mark_replies(log, words) for words in (_YES, _NO, (None,)))
+    yes, no, is_nil = (
+        rows & _mark_replies(log, words) for words in (APPLIED_REPLIES, REFUSED_REPLIES, (None,))
+    )
     fix = "write true or false; if it is a version or the previous value, name the column with {columns=}"
     log.require(rows & ~(yes | no | is_nil), "the result is not understood", fix)
     if not (rows & (replies == 1)).any():
-        is_redis = log.mark_commands("setnx", "expire", "redisexpire", "pexpire", "persist")
+        is_redis = log.mark_commands(*ZERO_IF_REFUSED_COMMANDS)
         log.require(rows & (replies == 0) & ~is_redis, "the result 0 may mean success or refusal", fix)
     puts, has_flag = log.history.calls("put"), log.mark_arguments("if_absent", "if_present")
     if (puts & yes).any() and (puts & is_nil).any() and has_flag[puts & is_nil].all():
@@ -240,7 +241,7 @@ def read_previous(log: Log, column: Field, role: str) -> None:
             log.mark_uncertain(
                 role, rows, f"the column {column.header}, which may be from an earlier read", remedy
             )
-        elif simplify(column.header) in ("prev", "previous"):
+        elif normalise_name(column.header) in ("prev", "previous"):
             log.mark_uncertain(
                 role, rows, f"the column {column.header}, which may refer to another row", remedy
             )
@@ -296,12 +297,12 @@ def read_listings(log: Log) -> None:
 
 def read_change(log: Log, column: Field, role: str) -> None:
     column = log.align(column, role, "watch")
-    rows, words = log.mark_ok("watch"), column.cells.recode(normalise_word)
+    rows, words = log.mark_ok("watch"), column.cells.recode(normalise_cell)
     log.require(
-        rows & ~words.map(_CHANGES.__contains__, np.bool_), f"{column.header} is neither put nor delete"
+        rows & ~words.map(WATCH_EVENTS.__contains__, np.bool_), f"{column.header} is neither put nor delete"
     )
     if rows.any():
-        log.details.results.add("exists", rows, _encode_flags(log, words.map(_CHANGES.get, np.bool_)))
+        log.details.results.add("exists", rows, _encode_flags(log, words.map(WATCH_EVENTS.get, np.bool_)))
         log.use(column, role)
 
 

@@ -13,43 +13,33 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess
+from dscheck.common.lexicon.cells import FLAG_CELLS, UNSET_CELLS
+from dscheck.common.lexicon.commands import DELETING_COMMANDS, EXPIRING_COMMANDS, STORE_COMMANDS
+from dscheck.common.lexicon.times import TTL_UNITS
+from dscheck.common.lexicon.words import normalise_cell, normalise_name, split_name
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_identifier
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.names import COMMANDS, TTL_UNITS, simplify
 from dscheck.histories.formats.columns.key_value.translation import CONDITIONS
-from dscheck.histories.formats.columns.mapping import list_words
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
-from dscheck.histories.formats.columns.status.meanings import BINARY, normalise_word
 from dscheck.histories.values import NIL, Codes
 
 LEASE_FUNCTIONS: Final = ("grant", "renew", "revoke")
-EXPIRING_COMMANDS: Final = {
-    "setex": "s",
-    "expire": "s",
-    "redisexpire": "s",
-    "psetex": "ms",
-    "pexpire": "ms",
-    "leasegrant": "s",
-}
-"""The commands that need a time to live, with its unit."""
 _COMMAND_UNITS: Final = {**EXPIRING_COMMANDS, "leasekeepalive": "s"}
-_DELETING_COMMANDS: Final = ("expire", "redisexpire", "pexpire")
-"""In Redis, these delete the key if the time is not positive. Elsewhere, 0 means no expiry."""
 _NOT_POSITIVE: Final = re.compile("0|-[0-9]+")
 _MAX_TTL_SECONDS: Final = 10**9
 """A larger number may be the time of expiry instead."""
 
 
 def parse_flag(cell: Any) -> bool:
-    if (word := normalise_word(cell)) not in BINARY:
+    if (word := normalise_cell(cell)) not in FLAG_CELLS:
         raise ValueError(f"{word[:40]!r} is neither true nor false")
-    return BINARY[word]
+    return FLAG_CELLS[word]
 
 
 def parse_count(cell: Any) -> int:
-    if not (word := normalise_word(cell)).isdecimal():
+    if not (word := normalise_cell(cell)).isdecimal():
         raise ValueError(f"{word[:40]!r} is not a whole number")
     return int(word)
 
@@ -80,7 +70,9 @@ def read_values(log: Log) -> None:
 def read_flag(log: Log, column: Field, role: str) -> None:
     """Read a column such as `nx`, whose cells are Booleans or repeat its name."""
     column = log.align(column, role, "put", "delete")
-    flags = log.encode(column, lambda cell: simplify(cell) == simplify(column.header) or parse_flag(cell))
+    flags = log.encode(
+        column, lambda cell: normalise_name(cell) == normalise_name(column.header) or parse_flag(cell)
+    )
     if (rows := flags == log.history.values.code(True)).any():
         log.details.arguments.add(role, rows, flags)
         log.use(column, role)
@@ -95,7 +87,7 @@ def read_if_value(log: Log, column: Field, role: str) -> None:
     is_given = codes != NIL
     if not log.is_named(role) and (codes == log.history.argument)[is_given].all():
         log.require(is_given, f"{column.header} only repeats the written value")
-    is_cas = log.mark_commands(*COMMANDS["cas"].split()) & ~log.mark_arguments(*CONDITIONS)
+    is_cas = log.mark_commands(*STORE_COMMANDS["cas"]) & ~log.mark_arguments(*CONDITIONS)
     log.details.arguments.add(role, is_given | is_cas, codes)
     log.use(column, role)
 
@@ -106,7 +98,7 @@ def encode_stored_values(log: Log, column: Field, role: str) -> Codes:
     codes = log.table.syntax.encode(column, "result", history.values)
     is_foreign = (codes != NIL) & ~np.isin(codes, [history.argument, history.result])
     if not log.is_named(role):
-        is_placeholder = column.words.map(("0", "-1", "false").__contains__, np.bool_)
+        is_placeholder = column.words.map(UNSET_CELLS.__contains__, np.bool_)
         is_mostly_foreign = 2 * is_foreign.sum() > (codes != NIL).sum()
         log.require(is_foreign & (is_placeholder | is_mostly_foreign), f"{column.header} is no stored value")
     return codes
@@ -118,11 +110,11 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
         fix = "give it, as in {columns=invoked=start:ms,returned=end:ms}"
         raise HistoryError(f"{column.header} needs times with a unit", fix=fix)
     unit = log.table.roles.units.get(role) if log.is_named(role) else None
-    unit = unit or TTL_UNITS.get("".join(list_words(column.header)[-1:]))
+    unit = unit or TTL_UNITS.get("".join(split_name(column.header)[-1:]))
     units = log.commands.recode(lambda command: unit or _COMMAND_UNITS.get(command))
     texts = column.cells.recode(_to_text)
     is_due = texts.map(lambda text: bool(_NOT_POSITIVE.fullmatch(text)), np.bool_)
-    is_due &= log.mark_commands(*_DELETING_COMMANDS)
+    is_due &= log.mark_commands(*DELETING_COMMANDS)
     pairs = combine(lambda cell, unit: (cell, unit) if cell else None, texts.replace(is_due, ""), units)
     try:
         codes = log.encode(column.with_cells(pairs), lambda pair: _parse_seconds(*pair))
@@ -139,12 +131,12 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
 
 
 def _to_text(cell: Any) -> str:
-    return "" if is_empty(cell) else normalise_word(cell)
+    return "" if is_empty(cell) else normalise_cell(cell)
 
 
 def _parse_seconds(text: str, unit: str | None) -> float | None:
     """Parse a time to live; None if there is no expiry."""
-    if text in ("0", "-1", "false"):
+    if text in UNSET_CELLS:
         return None
     durations, own_unit = rewrite_durations([text, f"{text}{unit}"])
     if not durations:
@@ -200,7 +192,7 @@ def check_requests(log: Log) -> None:
     lacks_ttl[log.details.deletions] = False
     log.require(lacks_ttl & (not log.is_named("ttl")), "the row has no time to live", fix)
     fix = "name its column: {columns=if_value=...} or {columns=if_match=...}"
-    is_cas = log.mark_commands(*COMMANDS["cas"].split())
+    is_cas = log.mark_commands(*STORE_COMMANDS["cas"])
     log.require(is_cas & ~has(*CONDITIONS), "cas has no condition", fix)
     fix = "name its column: {columns=lease=...}"
     log.require(log.mark_ok(*LEASE_FUNCTIONS) & ~has("lease"), "the row has no lease", fix)

@@ -13,12 +13,12 @@ from typing import Final
 import numpy as np
 
 from dscheck.common.account import Guess, Omission
+from dscheck.common.lexicon.words import normalise_name
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import Field, Rows
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.names import simplify
 from dscheck.histories.formats.columns.key_value.requests import parse_count, parse_tag
 from dscheck.histories.formats.columns.key_value.translation import UNSET
 from dscheck.histories.history import FAIL, NEVER, History
@@ -93,7 +93,7 @@ def resolve_version_zero(log: Log) -> None:
 def read_version(log: Log, column: Field, role: str) -> None:
     """Read a column with the role `version`, `mod_revision` or `revision`."""
     column = log.align(column, role, *log.history.functions)
-    is_etag = simplify(column.header).endswith("etag")
+    is_etag = normalise_name(column.header).endswith("etag")
     codes = log.encode(column, parse_tag if role == "version" else parse_count)
     has_revisions = "versions" in log.details.options
     if role == "version" and log.has_versions:

@@ -11,6 +11,8 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from dscheck.common.lexicon.times import MONTHS, UTC_NAMES
+
 _DATE_TIME: Final = re.compile(
     r"(?:(?P<day>.*?[0-9])(?:[Tt_]|,? +|(?<=/[0-9]{4}):))?"
     r"(?P<hour>[0-9]{1,2}):(?P<minute>[0-9]{2})(?::(?P<second>[0-9]{2})(?:[.,:](?P<digits>[0-9]+))?)?"
@@ -26,9 +28,9 @@ _MONOTONIC: Final = re.compile(r" m=[+-][0-9.]+$")
 _WEEKDAY: Final = re.compile(r"^(mon|tue|wed|thu|fri|sat|sun)[a-z]*", re.IGNORECASE)
 _SLASHED: Final = re.compile(r"[0-9]{1,2}([/-])[0-9]{1,2}\1([0-9]{2}|[0-9]{4})")
 """The day or the month may come first."""
-_MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+_MONTHS: Final = tuple(map(str.lower, MONTHS))
 _OFFSET_HOURS: Final = {
-    **dict.fromkeys(("Z", "z", "UTC", "GMT", "UT", "WET"), 0),
+    **dict.fromkeys((*UTC_NAMES, "WET"), 0),
     "CET": 1,
     "CEST": 2,
     "WEST": 1,

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.lexicon.cells import FLAG_CELLS
 from dscheck.histories.formats.columns.cells import parse_value
 from dscheck.histories.formats.columns.functions import Functions, parse_micro_kind
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
@@ -17,7 +18,7 @@ from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.parsing.times import Times, parse_stamps
 from dscheck.histories.formats.columns.status.evidence import gather_evidence
-from dscheck.histories.formats.columns.status.meanings import BINARY, Status
+from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import NIL, Codes, Values
@@ -95,9 +96,9 @@ def _mark_own(table: Table, role: str) -> Mask:
 
 
 def _parse_boolean(word: str) -> bool:
-    if word and word not in BINARY:
+    if word and word not in FLAG_CELLS:
         raise ValueError(f"{word[:40]!r} is neither true nor false")
-    return BINARY.get(word, False)
+    return FLAG_CELLS.get(word, False)
 
 
 def _parse_steps(values: Values, is_exact: bool, cell: Any) -> list[Step]:

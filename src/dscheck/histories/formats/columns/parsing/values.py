@@ -11,25 +11,22 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.histories.errors import HistoryError
-from dscheck.histories.formats.columns.cells import (
+from dscheck.common.lexicon.cells import (
     ALL_BOOLEANS,
     AMBIGUOUS_NULLS,
-    MISSING,
     NOT_AVAILABLE,
     NULLS,
-    detect_booleans,
-    parse_identifier,
-    parse_value,
+    POSTGRES_BOOLEANS,
 )
+from dscheck.histories.errors import HistoryError
+from dscheck.histories.formats.columns.cells import MISSING, detect_booleans, parse_identifier, parse_value
 from dscheck.histories.formats.columns.fields import Field
 from dscheck.histories.formats.columns.functions import Functions
 from dscheck.histories.values import Codes, Values
 
 VALUE_ROLES: Final = ("argument", "result", "value")
 ID_ROLES: Final = ("process", "transaction", "call")
-_NULL_SPELLINGS: Final = {*AMBIGUOUS_NULLS, *NOT_AVAILABLE, "-", "N/A"}
-_POSTGRES_BOOLEANS: Final = {"t": True, "f": False}
+_NULL_SPELLINGS: Final = AMBIGUOUS_NULLS | NOT_AVAILABLE | {"-", "N/A"}
 _WORDS: Final = {*NULLS, *ALL_BOOLEANS}
 _NUMBER_OR_JSON: Final = re.compile(r'[-0-9][-+.e0-9]*|[\[{"].*', re.DOTALL)
 """A cell that does not match this, and spells neither null nor a Boolean, is a plain string."""
@@ -103,8 +100,8 @@ def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canoni
         raise HistoryError(str(error), fix="or write strings in JSON quotes") from None
     floats = [text for text in texts if text.endswith(".0") and isinstance(parse_value(text), float)]
     results: dict[str, Any] = dict.fromkeys(texts & _NULL_SPELLINGS)
-    if texts.intersection(_POSTGRES_BOOLEANS) and not is_canonical and not _reads_letters(fields, functions):
-        results |= _POSTGRES_BOOLEANS
+    if texts.intersection(POSTGRES_BOOLEANS) and not is_canonical and not _reads_letters(fields, functions):
+        results |= POSTGRES_BOOLEANS
     written = _collect_arguments(fields, functions) if floats or results else set()
     results = {word: meaning for word, meaning in results.items() if word not in written}
     if not floats or is_canonical:
@@ -132,7 +129,7 @@ def _reads_letters(fields: Mapping[str, Field], functions: Functions) -> bool:
     """Return whether t or f is the result of a function that may return stored values, or is unknown."""
     results = fields.get("result") or fields.get("value")
     rows = ~functions.mark(lambda function: not function.may_find_nothing)
-    return results is None or any(letter in results.cells.take(rows) for letter in _POSTGRES_BOOLEANS)
+    return results is None or any(letter in results.cells.take(rows) for letter in POSTGRES_BOOLEANS)
 
 
 def check_mixed_types(column: Field, role: str) -> None:

@@ -8,9 +8,10 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from dscheck.common.lexicon.commands import TRANSACTION_MARKERS
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import check_rows, combine, group_rows, zip_columns
-from dscheck.histories.formats.columns.functions import MARKERS, STEPS, parse_micro_kind
+from dscheck.histories.formats.columns.functions import STEPS, parse_micro_kind
 from dscheck.histories.formats.columns.inference.row_kinds import DERIVED_ID
 from dscheck.histories.formats.columns.inference.schema import Schema
 from dscheck.histories.formats.columns.parsing.times import Times
@@ -51,7 +52,7 @@ def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolve
     grouped: list[list[_Row]] = [[] for _ in first_rows]
     for number, row in zip(numbers.tolist(), _parse_rows(table, cells, resolver), strict=True):
         grouped[number].append(row)
-    markers = cells.functions.names.recode(MARKERS.get)
+    markers = cells.functions.names.recode(TRANSACTION_MARKERS.get)
     has_begins, has_commits = "begin" in markers, "commit" in markers
     kept, outcomes, steps = [], [], []
     for number, rows in enumerate(grouped):
@@ -98,7 +99,7 @@ def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_
     columns = cells.lines, cases.codes, kinds, cells.key, values
     for line, code, kind, key, value in zip(*(column.tolist() for column in columns), strict=True):
         (name, evidence, _), (outcome, implied, is_unread) = cases.distinct[code], resolved[code]
-        marker = MARKERS.get(name)
+        marker = TRANSACTION_MARKERS.get(name)
         step = None if marker or is_unread else (kind, key, NIL if implied and kind == READ else value)
         rows.append(_Row(line, marker, step, outcome, evidence))
     return rows
@@ -110,14 +111,14 @@ def _rename_missed_delete(name: str, evidence: Evidence) -> str:
 
 
 def _parse_kind(name: str) -> int:
-    return -1 if name in MARKERS else parse_micro_kind(name)
+    return -1 if name in TRANSACTION_MARKERS else parse_micro_kind(name)
 
 
 def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: OutcomeResolver) -> RowOutcome:
     name, evidence, has_result = case
-    if MARKERS.get(name) in ("begin", "abort"):
+    if TRANSACTION_MARKERS.get(name) in ("begin", "abort"):
         return RowOutcome(None)
-    name = MARKERS.get(name) or MICRO_KINDS[parse_micro_kind(name)]
+    name = TRANSACTION_MARKERS.get(name) or MICRO_KINDS[parse_micro_kind(name)]
     name = "read" if name == MICRO_KINDS[READ] else name
     function = declared_functions("kv").get(_KEY_VALUE_NAMES.get(name, ""))
     resolved = resolver.resolve(Case(name, function, evidence, has_result), count)

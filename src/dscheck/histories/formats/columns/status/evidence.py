@@ -13,18 +13,26 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess
+from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.errors import ERROR_TEXT, PLAINLY_MISSING, REFUSAL
+from dscheck.common.lexicon.headers import MESSAGE_WORDS, PRESENCE_WORDS, QUANTITY_WORDS
+from dscheck.common.lexicon.outcomes import (
+    FAILURE_WORDS,
+    OUTCOME_WORDS,
+    STATEMENT_WORDS,
+    SUCCESS_WORDS,
+    TIMEOUT_WORDS,
+    WEAK_OUTCOME_WORDS,
+    ZERO_CODES,
+)
+from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_error, parse_error, parse_status
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.functions import returns_value
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
-from dscheck.histories.formats.columns.mapping import MEASURE_WORDS, assign_roles
+from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.formats.columns.status.meanings import (
-    BINARY,
-    ERROR_TEXT,
-    PLAINLY_MISSING,
-    REFUSAL,
-    ZEROS,
     Status,
     are_codes,
     classify_code,
@@ -34,8 +42,6 @@ from dscheck.histories.formats.columns.status.meanings import (
     is_timeout_error,
     lookup_declared,
     lookup_status,
-    normalise_word,
-    split_words,
 )
 from dscheck.histories.formats.columns.status.refusals import with_possible_refusals
 from dscheck.histories.formats.columns.status.resolution import Evidence, SuspectedStatus
@@ -44,30 +50,9 @@ from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
 
-_POSITIVE: Final = split_words(
-    "ok okay success successful succeeded ack acked acknowledged committed applied done complete completed "
-    "accepted confirmed passed worked swapped matched written stored acquired affected"
-)
-"""Words in the header of a column in which true means success."""
-_NEGATIVE: Final = split_words(
-    "fail failed failure error errors err errno errored exception fault timeout timedout timed aborted "
-    "rejected rolled rollback cancelled canceled"
-)
-_PRESENT: Final = {"found", "exists", "present"}
-_NEUTRAL: Final = {"outcome", "status", "rc", "sqlstate", "retcode", "exitcode", "returncode", "verdict"}
-_SUBJECTS: Final = {"sql", "txn", "tx", "op", "request", "db"}
-"""On their own, these name what was sent, and not how it ended."""
-_QUALIFIED: Final = split_words(
-    "code state res result response resp reply return exit http grpc rpc sql txn tx op request is was sc db"
-)
-"""Words that suggest an outcome only if the header has no others: `exit_code`, but not `zip_code`."""
-_QUANTITIES: Final = MEASURE_WORDS | split_words(
-    "latency duration elapsed rtt ttl ms us ns seconds port zip price amount"
-)
 _SQLSTATE_OK: Final = "00000"
 _HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
-_MESSAGES: Final = {"message", "msg", "errmsg", "reason", "detail", "details", "description", "cause"}
-_TIMEOUTS: Final = {"timeout", "timedout", "timed"}
+_MESSAGES: Final = MESSAGE_WORDS | {"errmsg", "reason", "cause"}
 _MAX_UNKNOWN_WORDS: Final = 8
 """The most words of one column that an error lists."""
 
@@ -92,12 +77,12 @@ def with_outcome_column(table: Table) -> Table:
 
 def _is_outcome(table: Table, column: Field) -> bool:
     names = column.names
-    outcome_words = _POSITIVE | _NEUTRAL | _QUALIFIED | {"errno"}
+    outcome_words = SUCCESS_WORDS | OUTCOME_WORDS | WEAK_OUTCOME_WORDS | {"errno"}
     if not names or not names <= outcome_words or column.is_varied:
         return False
     words = column.vocabulary
     meanings = set(map(lookup_status, words))
-    if (words - BINARY.keys() or names & _POSITIVE) and all(meanings) and Status.OK in meanings:
+    if (words - FLAG_CELLS.keys() or names & SUCCESS_WORDS) and all(meanings) and Status.OK in meanings:
         return True
     return (_SQLSTATE_OK in words or (is_code_header(names) and "0" in words)) and _has_codes(table, column)
 
@@ -105,12 +90,16 @@ def _is_outcome(table: Table, column: Field) -> bool:
 def _is_measure(column: Field) -> bool:
     """Return whether the header names a quantity, in which 404 is no status: `bytes`, not `retry_status`."""
     names = column.names
-    return bool(names & _QUANTITIES) and not names & {*_NEUTRAL, "result", "ok", "success", "error", "failed"}
+    outcome_words = OUTCOME_WORDS | {"result", "ok", "success", "error", "failed"}
+    return bool(names & QUANTITY_WORDS) and not names & outcome_words
 
 
 def _has_outcome_header(column: Field) -> bool:
     names = column.names
-    return bool(names & (_POSITIVE | _NEGATIVE | _NEUTRAL) or (names - _SUBJECTS and names <= _QUALIFIED))
+    return bool(
+        names & (SUCCESS_WORDS | FAILURE_WORDS | OUTCOME_WORDS)
+        or (names - STATEMENT_WORDS and names <= WEAK_OUTCOME_WORDS)
+    )
 
 
 def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
@@ -190,8 +179,8 @@ def _make_status_parser(table: Table, column: Field, *, is_named: bool) -> Calla
     if _has_codes(table, column, is_named=is_named):
         return partial(classify_code, column.names)
     if _is_inverted(table, column):
-        true = Status.UNKNOWN if column.names & _TIMEOUTS else Status.NEGATIVE
-        return lambda word: true if BINARY[word] else Status.OK
+        true = Status.UNKNOWN if column.names & TIMEOUT_WORDS else Status.NEGATIVE
+        return lambda word: true if FLAG_CELLS[word] else Status.OK
     return _parse_status_or_error if is_named else parse_status
 
 
@@ -206,15 +195,15 @@ def _parse_status_or_error(word: str) -> Status | None:
 def _has_codes(table: Table, column: Field, *, is_named: bool = False) -> bool:
     """Return whether zero means success and other numbers mean errors, by the header or the reads."""
     words, names = column.vocabulary, column.names
-    if not words or not are_codes(words) or names & _POSITIVE:
+    if not words or not are_codes(words) or names & SUCCESS_WORDS:
         return False
-    non_binary = words - BINARY.keys()
+    non_binary = words - FLAG_CELLS.keys()
     is_http = bool(non_binary) and non_binary <= _HTTP_CODES
     if not is_code_header(names) and _SQLSTATE_OK not in words and (is_http or not non_binary):
         return False
     if successes := _collect_success_words(table, column):
-        return bool(successes & ZEROS)
-    if words & ZEROS:
+        return bool(successes & ZERO_CODES)
+    if words & ZERO_CODES:
         return is_code_header(names) or is_named or _SQLSTATE_OK in words
     return is_code_header(names) and not is_http
 
@@ -222,9 +211,9 @@ def _has_codes(table: Table, column: Field, *, is_named: bool = False) -> bool:
 def _is_inverted(table: Table, column: Field) -> bool:
     """Return whether 0 or false means success, as in exit codes. Raises HistoryError if that is ambiguous."""
     words, names = column.vocabulary, column.names
-    if not words or not words <= BINARY.keys() or names & _POSITIVE:
+    if not words or not words <= FLAG_CELLS.keys() or names & SUCCESS_WORDS:
         return False
-    if names & _NEGATIVE:
+    if names & FAILURE_WORDS:
         return True
     if not words & {"0", "1"}:
         return False
@@ -269,8 +258,8 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
 
 def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:
     """Yield the `SuspectedStatus` or None of each row, if an unused column may mark some as unsuccessful."""
-    if column.names & _PRESENT:  # a result beside "not found" is a placeholder, like Go's zero values
-        is_false = column.words.map(lambda word: BINARY.get(word) is False, np.bool_)
+    if column.names & PRESENCE_WORDS:  # a result beside "not found" is a placeholder, like Go's zero values
+        is_false = column.words.map(lambda word: FLAG_CELLS.get(word) is False, np.bool_)
         status = SuspectedStatus(column.header, Status.PERHAPS_NOT_FOUND)
         yield combine(lambda marked: status if marked else None, is_false & _mark_successful_reads(table))
     if meanings := dict(_find_unsuccessful_words(table, column)):
@@ -321,9 +310,9 @@ def _find_unsuccessful_words(table: Table, column: Field) -> Iterator[tuple[str,
     is_constant = words == {"0"} or len(column.words.distinct) == 1
     successes = words if is_constant else _collect_success_words(table, column)
     for word in words:
-        known = None if word in BINARY else lookup_status(word)
-        if word in BINARY and names & (_POSITIVE | _NEGATIVE):
-            is_success = BINARY[word] != bool(names & _NEGATIVE)
+        known = None if word in FLAG_CELLS else lookup_status(word)
+        if word in FLAG_CELLS and names & (SUCCESS_WORDS | FAILURE_WORDS):
+            is_success = FLAG_CELLS[word] != bool(names & FAILURE_WORDS)
             meaning = Status.OK if is_success else Status.REJECTED
         elif word in successes and not ERROR_TEXT.search(word):
             meaning = known or Status.OK
@@ -341,7 +330,7 @@ def _are_statuses(column: Field) -> bool:
     """
     has_success = False
     for word in column.words.distinct:
-        if word and word not in BINARY:
+        if word and word not in FLAG_CELLS:
             status = lookup_status(word)
             if status is None or (word.isdigit() and word not in _HTTP_CODES):
                 return False
@@ -367,9 +356,9 @@ def _explain(names: set[str], is_outcome: bool, cell: Any) -> Status | None:
     """Return UNKNOWN if a cell reports a timeout, and PERHAPS_NOT_FOUND if it says that nothing was found."""
     if not is_error(cell):
         return None
-    word = normalise_word(cell)
-    if names & _TIMEOUTS:
-        return Status.UNKNOWN if BINARY.get(word) else None
+    word = normalise_cell(cell)
+    if names & TIMEOUT_WORDS:
+        return Status.UNKNOWN if FLAG_CELLS.get(word) else None
     if is_code_header(names) and are_codes({word}):
         status = classify_code(names, word)
         if status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):

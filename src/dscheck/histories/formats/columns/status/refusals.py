@@ -12,16 +12,11 @@ from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL
+from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.formats.columns.cells import is_error
 from dscheck.histories.formats.columns.fields import combine
-from dscheck.histories.formats.columns.status.meanings import (
-    LIKELY_REFUSAL,
-    REFUSAL,
-    Status,
-    is_unknown_error,
-    lookup_declared,
-    normalise_word,
-)
+from dscheck.histories.formats.columns.status.meanings import Status, is_unknown_error, lookup_declared
 from dscheck.histories.formats.columns.status.resolution import Evidence
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column, Mask
@@ -37,7 +32,7 @@ def with_possible_refusals(table: Table, evidence: Column) -> Column:
     patterns: dict[str, str] = {}
 
     def find_pattern(cell: Any) -> str:
-        word = normalise_word(cell)
+        word = normalise_cell(cell)
         if not is_error(cell) or lookup_declared(cell) or not _may_be_refusal(word):
             return ""
         pattern = _make_pattern(word)

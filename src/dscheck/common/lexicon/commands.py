@@ -1,0 +1,114 @@
+"""The names of commands and events that no data type declares.
+
+The names and synonyms of a built-in function are in its `Specification`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.common.lexicon.times import END_WORDS, START_WORDS
+from dscheck.common.lexicon.words import word_set
+
+# Events
+
+CALL_EVENTS: Final = START_WORDS | word_set(
+    "invocation calling starting requested send enter entered entry before issued"
+)
+"""The words that mark a row as an invocation."""
+RETURN_EVENTS: Final = (END_WORDS - {"done", "stop"}) | word_set(
+    "response resp reply replied received exit exited after complete answer answered"
+)
+"""The words that mark a row as a return, without giving its outcome."""
+ARROW_EVENTS: Final = {"->": "call", "-->": "call", "<-": "return", "<--": "return"}
+"""The event that an arrow stands for."""
+RESULT_MARKS: Final = word_set("=> -> <- <-- returned")
+"""In a line of text, what precedes a result."""
+REPLY_MARKS: Final = RESULT_MARKS | word_set("threw raised error:")
+"""In a line of text, what precedes a result or an error."""
+
+# Transactions
+
+TRANSACTION_MARKERS: Final = {
+    **dict.fromkeys(("begin", "start", "begin transaction", "start transaction"), "begin"),
+    "commit": "commit",
+    **dict.fromkeys(("abort", "rollback"), "abort"),
+}
+"""The names in the rows that begin or end a transaction."""
+TRANSACTION_VERBS: Final = word_set("begin commit abort rollback")
+"""Those of them that suggest transactions: `start` may also mark an invocation."""
+STEP_SYNONYMS: Final = {
+    "read": "r",
+    "get": "r",
+    "write": "w",
+    "put": "w",
+    "set": "w",
+    "a": "append",
+    "del": "delete",
+}
+"""The kind of micro-operation that each name stands for inside a transaction."""
+
+# Functions
+
+ALWAYS_RETURNING: Final = word_set(
+    "read get load dequeue pop peek poll pop_front pop_back receive consume members elements shift "
+    "peek_front peek_back try_lock trylock try_acquire tryacquire acquire lock"
+)
+"""A value column holds the result of these in any data type. Of other functions, such as `take` or `find`,
+it does so only in a built-in type: a user's function of that name may take an argument."""
+FUNCTION_BY_VERB: Final = {
+    "sadd": "add",
+    "srem": "remove",
+    "sismember": "contains",
+    "smembers": "members",
+    "select": "read",
+    "update": "write",
+    "replace": "write",
+    "recv": "receive",
+    "lpush": "push_front",
+    "rpush": "push_back",
+    "lpop": "pop_front",
+    "rpop": "pop_back",
+    "allocate": "generate",
+    "compare_and_swap": "cas",
+    "compare_exchange": "cas",
+}
+"""The functions that some commands of Redis and SQL, and some other verbs, probably stand for."""
+EXISTENCE_METHODS: Final = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"}
+"""Without GET, a log of HTTP shows no content: the objects that exist are the elements of a set."""
+
+# Key-value stores; the names are as `normalise_name` returns them
+
+STORE_COMMANDS: Final = {
+    "get": word_set("get read r load lookup find getobject"),
+    "head": word_set("head exists headobject"),
+    "put": word_set("put set write w store putobject setnx putifabsent setex psetex"),
+    "cas": word_set("cas compareandset compareandswap"),
+    "delete": word_set("delete del remove deleteobject"),
+    "list": word_set("list range listobjects listobjectsv2"),
+    "expire": word_set("expire redisexpire pexpire touch persist"),
+    "grant": word_set("grant leasegrant"),
+    "renew": word_set("renew keepalive leasekeepalive"),
+    "revoke": word_set("revoke leaserevoke"),
+    "watch": word_set("watch watchevent"),
+}
+"""The commands for each function of a store."""
+STORE_FUNCTIONS: Final = {name: function for function, names in STORE_COMMANDS.items() for name in names}
+"""The function of each command."""
+CREATING_COMMANDS: Final = ("setnx", "putifabsent")
+"""The commands that write only if the key is absent."""
+EXPIRING_COMMANDS: Final = {
+    "setex": "s",
+    "expire": "s",
+    "redisexpire": "s",
+    "psetex": "ms",
+    "pexpire": "ms",
+    "leasegrant": "s",
+}
+"""The commands that need a time to live, with its unit."""
+DELETING_COMMANDS: Final = word_set("expire redisexpire pexpire")
+"""In Redis, these delete the key if the time is not positive. Elsewhere, 0 means no expiry."""
+ZERO_IF_REFUSED_COMMANDS: Final = DELETING_COMMANDS | word_set("setnx persist")
+"""In Redis, these return 0 if they had no effect. Elsewhere, 0 may mean success."""
+WATCH_EVENTS: Final = {"put": True, "added": True, "modified": True, "delete": False, "deleted": False}
+"""Whether the key exists after each kind of event that a watch reports."""

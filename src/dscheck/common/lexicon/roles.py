@@ -1,0 +1,75 @@
+"""The headers that give a column its role, as `normalise_name` returns them: `Client-ID` is the process."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.common.lexicon.times import TTL_UNITS
+from dscheck.common.lexicon.words import word_set
+
+_HEADERS: Final = {
+    "process": "process client clientid thread threadid session sessionid worker sid user userid",
+    "function": "function f op operation operationname method command cmd call",
+    "key": "key k object register variable",
+    "argument": "argument arg args input request parameter",
+    "result": "result output returnvalue retval response ret",
+    "value": "value v val",
+    "outcome": "outcome status statuscode httpstatus ok success",
+    "error": "error err exception errortype errormessage errorcode errmsg",
+    "event": "type event phase",
+    "time": "time timestamp ts at",
+    "invoked": "invoked invoke invoketime start starttime started begin begintime calltime",
+    "returned": "returned return returntime end endtime ended finish finished completed",
+    "duration": "duration dur latency elapsed took",
+    "call": "id callid requestid reqid operationid opid correlationid spanid",
+    "transaction": "transaction transactionid txn txnid tid",
+    "micro": "micro ops operations microoperations",
+    "begin_stamp": "beginstamp sts startts begints",
+    "ttl": "ttl ttlseconds ttlsec expire expires expiry expiration expiresin expiresat",
+    "commit_stamp": "commitstamp cts committs",
+}
+ROLE_HEADERS: Final = {role: tuple(headers.split()) for role, headers in _HEADERS.items()}
+"""The headers that imply each role in any table."""
+
+_STORE_HEADERS: Final = {
+    "if_absent": "ifabsent ifnotexists onlyifabsent createonly nx",
+    "if_present": "ifpresent ifexists onlyifpresent xx",
+    "if_value": "ifvalue expected expectedvalue",
+    "if_match": "ifmatch ifversion ifrevision ifgenerationmatch expectedversion expectedrevision "
+    "expectedmodrevision expectedgeneration expectedetag",
+    "if_none_match": "ifnonematch",
+    "version": "etag version rowversion resourceversion generation",
+    "mod_revision": "modrevision modrev",
+    "create_revision": "createrevision",
+    "writes": "",
+    "revision": "revision rev headerrevision storerevision",
+    "succeeded": "succeeded applied swapped",
+    "previous": "prev previous prevvalue previousvalue oldvalue",
+    "count": "deleted deletedcount numdeleted rowsaffected",
+    "lease": "lease leaseid",
+    "prefix": "prefix",
+    "limit": "limit maxkeys",
+    "keys": "keys listedkeys contents",
+    "more": "more hasmore truncated istruncated",
+    "watch": "watchid",
+    "from_revision": "fromrevision startrevision",
+    "change": "change event eventtype type",
+}
+STORE_ROLES: Final = tuple(_STORE_HEADERS)
+"""The further roles in the log of a key-value store."""
+STORE_ROLE_BY_HEADER: Final = {name: role for role, names in _STORE_HEADERS.items() for name in names.split()}
+"""The role that a header suggests there, if the cells agree."""
+TTL_HEADER: Final = rf"ex|px|(ttl|timetolive|expires?(in|after))({'|'.join(sorted(TTL_UNITS))})?"
+"""Matches the whole header of a time to live there."""
+
+REQUEST_GROUPS: Final = word_set("request req input args params options opts")
+"""The parents of a request's fields, as in `request.ttl`."""
+REPLY_GROUPS: Final = word_set("response resp reply output result")
+"""The parents of a reply's fields, as in `response.etag`."""
+NEUTRAL_GROUPS: Final = word_set("header headers grpc attributes fields")
+"""The parents that either may have."""
+
+PAIR_NAME_FIELDS: Final = ("key", "name", "field", "Key", "Name")
+"""The exact fields for the name in a list of pairs, such as `[{"key": "ttl", "value": 5}]`, best first."""
+PAIR_VALUE_FIELDS: Final = ("value", "Value")
+"""The exact fields for the value in such a list."""

@@ -1,0 +1,51 @@
+"""The words in the names of times, durations and their units, and in dates."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from dscheck.common.lexicon.words import word_set
+
+TIME_WORDS: Final = word_set("t ts at time timestamp date datetime")
+"""A point in time."""
+NON_TIME_WORDS: Final = word_set("id bytes size")
+"""With one of these, a name is that of no time: `request_id`, `sent_bytes`."""
+SEQUENCE_WORDS: Final = word_set("seq seqno sequence lamport clock order")
+"""A logical time."""
+START_WORDS: Final = word_set("start started begin began invoke invoked call sent request req")
+"""The time of an invocation."""
+END_WORDS: Final = word_set("end ended finish finished return returned done stop completed")
+"""The time of a return."""
+BOUND_WORDS: Final = word_set("start started begin end ended finished")
+"""Those of both that name a time even with a unit: `start_ms` does, while `request_ms` may be a duration."""
+
+DURATION_WORDS: Final = word_set("duration elapsed latency")
+"""A duration, in any program."""
+LATENCY_WORDS: Final = DURATION_WORDS | word_set("dur lat took rtt")
+"""A duration, also as logs abbreviate it."""
+DURATION_GROUP_STEMS: Final = ("latenc", "duration", "timing")
+"""The start of the name of a group of durations, as in `latencies.request`."""
+OTHER_TIME_STEMS: Final = DURATION_WORDS | word_set("expir deadline until timeout ttl")
+"""Anywhere in a name, these mark a time at which the event did not happen, or a duration."""
+
+UNIT_WORDS: Final = {
+    "s": word_set("s sec secs seconds"),
+    "ms": word_set("ms msec millis milliseconds"),
+    "us": word_set("us usec micro micros microseconds"),
+    "ns": word_set("ns nano nanos nanoseconds"),
+}
+"""The spellings of each unit of time, by its symbol."""
+FINE_UNIT_WORDS: Final = word_set("us ns usec nsec micros nanos")
+"""The units in which a duration is more likely measured than configured."""
+TTL_UNITS: Final = {
+    **dict.fromkeys(UNIT_WORDS["s"] | {"ex"}, "s"),
+    **dict.fromkeys((UNIT_WORDS["ms"] - {"msec"}) | {"px"}, "ms"),
+    "us": "us",
+    "ns": "ns",
+}
+"""The unit that the last word in the header of a time to live implies."""
+
+MONTHS: Final = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+"""The months in a date."""
+UTC_NAMES: Final = ("Z", "z", "UTC", "GMT", "UT")
+"""The names of UTC after a time of day."""
