@@ -98,6 +98,8 @@ def conditional(row):
         ("error", "BadVersion", UNDECIDED),
         ("fail", "wrong last sequence: 2", UNDECIDED),
         ("error", "version mismatch", UNDECIDED),
+        ("409", "", UNDECIDED),
+        ("429", "", HOLDS),
         ("error", "PreconditionFailed", VIOLATED),
         ("error", "request timed out", HOLDS),
     ],

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -26,11 +26,11 @@ def group_attempts(
 ) -> Attempts:
     """Group the operations by their ids, which count from 0."""
 
-    def choose(*order: npt.NDArray[np.generic]) -> Numbers:
+    def choose(*order: npt.NDArray[Any]) -> Numbers:
         rows = np.lexsort(order)[::-1]
         chosen = np.zeros(ids.max(initial=0) + 1, np.int64)
         chosen[ids[rows]] = rows  # the last assignment stays
-        return chosen[ids]
+        return chosen.take(ids)
 
     rank = np.select([outcome == OK, outcome == INFO], [0, 1], 2)
     return Attempts(choose(starts), choose(np.where(outcome == FAIL, -ends, ends), rank))

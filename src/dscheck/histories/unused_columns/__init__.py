@@ -19,6 +19,8 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Omission
+from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS
+from dscheck.common.lexicon.words import split_name
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import name_omission, with_account
 from dscheck.histories.alternatives import with_alternatives, with_doubts
@@ -55,7 +57,6 @@ _DETECTORS: Final = (
     parameters.find_amount,
     versions.find_key_part,
     flags.find_remarks,
-    parameters.find_read_options,
     request_ids.find_retries,
 )
 """Each yields the ties of one kind. The first tie of a column describes it."""
@@ -154,6 +155,8 @@ def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
     is_derived = is_plain and (is_row_number(sample) or is_redundant(sample))
     for detect in _DETECTORS_OF_DERIVED if is_derived else _DETECTORS:
         yield from detect(sample, topic)
+    if not is_derived and COMMON_OUTCOME_WORDS.isdisjoint(split_name(header)):
+        yield from parameters.find_read_options(sample, topic)
 
 
 def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) -> History:

@@ -23,11 +23,17 @@ def find_retries(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if len(sample.cells) < 2 or np.bincount(sample.codes).max() < 2 or _is_shared_by_other_calls(sample):
         return
     is_set = ~sample.mark(set(filter(is_default, collect_cells(sample.rows))))
-    is_write = is_set & ~history.calls(*select_names(history.functions, lambda one: one.is_read_only))
+    is_change = ~history.calls(*select_names(history.functions, lambda one: one.is_read_only))
+    is_write = is_set & is_change
+    if 2 * is_set.sum() < len(history) and (is_change & ~is_set).any():  # a remark on a few calls
+        return
     columns = (history.process, history.function, history.key, history.argument)
     process, *call = (np.unique(column, return_inverse=True)[1][is_set] for column in columns)
     cells = sample.codes[is_set]
-    for scope in ([cells], [cells, process]):  # each process may count its own requests
+    # each process may count its own requests
+    is_counted = all(any(map(str.isdigit, cell)) for cell in sample.cells)
+    scopes = [[cells], [cells, process]]
+    for scope in scopes if is_counted else scopes[:1]:
         groups, _ = group_rows(*scope)
         count = count_groups(groups)
         if 2 * count >= len(groups) and count_groups(groups, *call) == count:

@@ -12,11 +12,17 @@ from typing import Any, Final
 
 import numpy as np
 
-from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL
-from dscheck.common.lexicon.words import normalise_cell
+from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL, TURNED_AWAY_TEXT
+from dscheck.common.lexicon.outcomes import TURNED_AWAY_STATUSES
 from dscheck.histories.formats.columns.cells import is_error
-from dscheck.histories.formats.columns.fields import combine
-from dscheck.histories.formats.columns.status.meanings import Status, is_unknown_error, lookup_declared
+from dscheck.histories.formats.columns.fields import Field, combine
+from dscheck.histories.formats.columns.status.meanings import (
+    Status,
+    classify_error,
+    is_unknown_error,
+    lookup_declared,
+    lookup_status,
+)
 from dscheck.histories.formats.columns.status.resolution import Evidence
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.sources.column import Column, Mask
@@ -29,26 +35,45 @@ _MAX_PATTERNS: Final = 8
 
 def with_possible_refusals(table: Table, evidence: Column) -> Column:
     """Give each row's `Evidence` the pattern of its error, if that may be a refusal."""
-    patterns: dict[str, str] = {}
+    columns, patterns = _list_status_columns(table), dict[str, str]()
+    words = (word for column in columns for word in column.words.distinct)
+    shows_refusals = any(
+        re.search(REFUSAL, word) or lookup_declared(word) is Status.REFUSED for word in words
+    )
 
-    def find_pattern(cell: Any) -> str:
-        word = normalise_cell(cell)
-        if not is_error(cell) or lookup_declared(cell) or not _may_be_refusal(word):
+    def find_pattern(word: str) -> str:
+        if not is_error(word) or not _may_be_refusal(word, shows_refusals=shows_refusals):
             return ""
         pattern = _make_pattern(word)
         return patterns.setdefault(pattern, pattern if len(patterns) < _MAX_PATTERNS else "ERROR")
 
-    for column in filter(None, [*table.error_fields, table.fields.get("outcome")]):
-        errors = column.cells.recode(find_pattern)
+    for column in columns:
+        errors = column.words.recode(find_pattern)
         if any(errors.distinct):
+            errors = errors.replace(_mark_declared(table), "")
             evidence = combine(lambda one, error: one._replace(error=one.error or error), evidence, errors)
     return evidence
 
 
-def _may_be_refusal(word: str) -> bool:
-    if re.search(r"\b409\b", word):  # S3's answer to concurrent writes, whatever their conditions
-        return False
-    return is_unknown_error(word) or bool(re.search(REFUSAL, word) or re.search(LIKELY_REFUSAL, word))
+def _list_status_columns(table: Table) -> list[Field]:
+    return [*table.error_fields, *([table.fields["outcome"]] if table.has("outcome") else [])]
+
+
+def _mark_declared(table: Table) -> Mask:
+    """Return a mask of the rows to which the option `outcomes` gives another meaning than ok."""
+    marked = np.zeros(len(table.lines), np.bool_)
+    for column in _list_status_columns(table):
+        marked |= column.words.map(lambda word: lookup_declared(word) not in (None, Status.OK), np.bool_)
+    return marked
+
+
+def _may_be_refusal(word: str, *, shows_refusals: bool) -> bool:
+    """A 409 is the refusal of some stores. Beside a 412, as in S3, it only reports concurrent writes."""
+    is_rejection = (lookup_status(word) or classify_error(word)) is Status.REJECTED
+    if is_rejection and not shows_refusals:
+        return word not in TURNED_AWAY_STATUSES - {"400"} and not re.search(TURNED_AWAY_TEXT, word)
+    is_likely = re.search(REFUSAL, word) or re.search(LIKELY_REFUSAL, word)
+    return (is_unknown_error(word) or bool(is_likely)) and not re.search(r"\b409\b", word)
 
 
 def _make_pattern(word: str) -> str:
@@ -62,17 +87,15 @@ def _make_pattern(word: str) -> str:
 def with_conditions(table: Table, evidence: Column, is_conditional: Mask) -> Column:
     """Mark in the `Evidence` the conditional writes to a `versioned-kv`, and those that were refused."""
     is_refused = np.zeros_like(is_conditional)
-    is_declared = np.zeros_like(is_conditional)
-    for column in filter(None, [*table.error_fields, table.fields.get("outcome")]):
+    for column in _list_status_columns(table):
         is_refused |= column.words.map(lambda word: bool(re.search(REFUSAL, word)), np.bool_)
-        is_declared |= column.words.map(lambda word: lookup_declared(word) not in (None, Status.OK), np.bool_)
 
     def add(one: Evidence, has_condition: bool, is_false: bool) -> Evidence:
         if has_condition and is_false:
             return Evidence(Status.REFUSED, is_conditional=True)
         return one._replace(is_conditional=bool(has_condition))
 
-    return combine(add, evidence, is_conditional, is_refused & ~is_declared)
+    return combine(add, evidence, is_conditional, is_refused & ~_mark_declared(table))
 
 
 def mark_conditions(table: Table) -> Mask:
