@@ -1,7 +1,9 @@
 """A guess decides no verdict, and following the advice settles it."""
 
+import json
 import re
 import shlex
+import sys
 from dataclasses import replace
 from functools import partial
 
@@ -165,6 +167,8 @@ def test_a_counter_may_restart_after_a_deletion(tmp_path):
         ("at_revision", "", "", "1"),
         ("mode", "", "strong", "eventual"),
         ("consistency_level", "quorum", "quorum", "one"),
+        ("ConsistentRead", "", "true", "false"),
+        ("read_from_replica", "", "primary", "secondary"),
         ("stale", "", "false", "true"),
     ],
 )
@@ -181,6 +185,22 @@ def test_a_written_value_in_a_wrapper_is_no_violation(tmp_path, form):
     assert "written values in another form" in verify(path).sentence()
     path = write_table(tmp_path, "client,op,key,value", "a,put,k,s1", f"b,get,k,{form.format('s12')}")
     assert verify(path).verdict is VIOLATED
+
+
+def test_results_were_misread_if_no_read_returns_a_value(tmp_path):
+    path = write_table(tmp_path, "client,op,key,value", "a,put,k,v", *["b,get,k,"] * 5)
+    assert "no read returns a value" in verify(path).sentence()
+    assert verify(path, allow_vacuous=True).verdict is VIOLATED
+
+
+def test_a_check_that_can_give_no_verdict_has_a_time_limit(monkeypatch):
+    def check(**options):
+        convert = mapping(**options)(lambda row: Op(row["op"], value=1, process="a"))
+        return verify([{"op": "write"}, {"op": "read"}], mapping=convert)
+
+    monkeypatch.setattr(sys.modules["dscheck.consistency.verify"], "_SECONDS_WITHOUT_VERDICT", 0)
+    assert check().verdict is HOLDS
+    assert "time limit" in json.dumps(check(unanswered=["Is it?"]).to_json())
 
 
 def test_values_were_misread_if_no_read_returns_a_written_one(tmp_path):

@@ -317,3 +317,23 @@ def test_head_beside_get_reads_whether_the_key_exists(tmp_path, status, exit_cod
 def test_the_version_of_the_program_is_no_version_of_a_key(tmp_path):
     result = check(tmp_path, timed({**call, "version": "2.1"} for call in list_calls()))
     assert (result.exit_code, "versioned-kv" in str(result)) == (0, False)
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_status_of_reads_that_return_written_values_is_a_success(tmp_path, is_stale):
+    calls = [
+        {**call, "status": "ok" if call["op"] == "put" else "hit"} for call in list_calls(is_stale=is_stale)
+    ]
+    assert check(tmp_path, timed(calls)).exit_code == int(is_stale)
+
+
+def test_an_unknown_status_of_writes_may_be_a_success(tmp_path):
+    calls = [{**call, "status": "ok"} for call in list_calls(is_stale=True)]
+    calls[-2]["status"] = "replaced"
+    assert asks(check(tmp_path, timed(calls)), "What does status mean")
+
+
+def test_the_members_of_a_set_are_no_wrapper(tmp_path):
+    calls = [{"op": "SADD", "key": "s", "member": f"m{number}"} for number in range(3)]
+    calls.append({"op": "SMEMBERS", "key": "s", "reply": ["m0", "m1", "m2"]})
+    assert check(tmp_path, timed(calls)).exit_code == 0

@@ -19,7 +19,7 @@ TWO_CREATES = ("value,if_none_match,status", "put,k,1,*,200 put,k,2,*,200 get,k,
 
 TWINS = {
     "if-none-match": ("value,if_none_match,status", "PUT,k,a,*,200 PUT,k,b,*,? GET,j,,,404", "412", "200"),
-    "refusal": ("value,if_none_match,status", "PUT,k,a,*,? PUT,j,b,*,200 GET,j,b,,200", "409", "412"),
+    "refusal": ("value,if_none_match,status", "PUT,k,a,*,? PUT,j,b,*,200 GET,j,b,,200", "429", "412"),
     "quoted": (
         "value,If-Match,ETag,status",
         'put,k,a,,e1,200 put,k,b,"""e1""",e2,200 put,k,c,?,,412',

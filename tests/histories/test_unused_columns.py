@@ -204,7 +204,8 @@ def test_a_single_amount_explains_a_violation_unless_reads_have_the_measure_too(
         ("b,get,x,,zeitueberschreitung", UNDECIDED),
         ("b,get,x,,miss", VIOLATED),
         ("b,get,x,, b,get,x,,gone_quiet b,get,x,v,", VIOLATED),
-        ("b,get,x,,slow b,get,x,v,slow b,get,x,v,", VIOLATED),
+        ("b,get,x,,slow b,get,x,v,slow b,get,x,v,", UNDECIDED),  # it may name a weaker level
+        ("b,put,y,w,slow b,get,x,,slow b,get,x,v,slow b,get,x,v,", VIOLATED),
     ],
 )
 def test_a_remark_in_any_words_may_explain_an_empty_read(tmp_path: Path, rows: str, verdict: Verdict) -> None:

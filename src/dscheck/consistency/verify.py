@@ -57,6 +57,8 @@ from dscheck.specifications.catalogue import SPECIFICATIONS, by_name, canonical,
 from dscheck.specifications.specification import Specification
 
 _SMALL_HISTORY_OPERATIONS: Final = 5_000
+_SECONDS_WITHOUT_VERDICT: Final = 10
+"""The default time limit of a check that cannot give a verdict. It only shows what else is wrong."""
 
 
 @interruptible
@@ -154,14 +156,24 @@ def run(
     except (LimitReached, MemoryError) as reached:
         return build_unread(paths, describe_abort(reached), request.consistency)
     on_read(history)
+    checking = clock
+    if request.time is None and not request.allow_vacuous and _is_undecidable(history):
+        checking = Budget(Limits(seconds=_SECONDS_WITHOUT_VERDICT))
     try:
         request, form = _load_model(history, request, clock)
     except LimitReached as reached:
         return _build_unchecked(history, request, reached)
     result = check_with_needed_results(
-        lambda one: check_in_form(form, partial(_check, history, one, clock)), request
+        lambda one: check_in_form(form, partial(_check, history, one, checking)), request
     )
     return replace(result, seconds=clock.elapsed())
+
+
+def _is_undecidable(history: History) -> bool:
+    """Return whether both verdicts are in doubt, whatever the check finds, as with an unedited draft."""
+    cleared = {doubt for one in history.alternatives for doubt in one.doubts}
+    has_doubt = any(one.may_hide_violation and one not in cleared for one in history.account.left_out)
+    return has_doubt and any(one.change is None and one.keys is None for one in history.alternatives)
 
 
 def _choose_datatype(history: History, request: Request) -> History:

@@ -9,9 +9,10 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from dscheck.common.option_names import format_option
 from dscheck.histories.alternatives import with_alternative_on_keys
 from dscheck.histories.errors import shorten_input
-from dscheck.histories.history import OK, READ, WRITE, Alternative, History
+from dscheck.histories.history import NEVER, OK, READ, WRITE, Alternative, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
 from dscheck.specifications.meanings import meanings
@@ -39,6 +40,10 @@ def with_misread_values(history: History) -> History:
     if (accesses := _list_accesses(history)) is None:
         return history
     is_unwritten = ~np.isin(accesses.read, accesses.written)
+    if not _has_value(history, accesses.read) and _count_late_reads(history) >= _SEVERAL:
+        cause = "the column or field of the results, since no read returns a value"
+        remedy = f"if the results were read correctly, use {format_option('allow_vacuous', 'True')}"
+        return with_alternative_on_keys(history, Alternative(cause, remedy))
     if not is_unwritten.any():
         return history
     value = history.values.value
@@ -90,6 +95,22 @@ def _get_stored(value: Any) -> Any:
     """Return the value in an argument or a result of a `versioned-kv`, and any other one as it is."""
     is_fields = isinstance(value, Mapping) and ("value" in value or "version" in value or "exists" in value)
     return value.get("value") if is_fields else value
+
+
+def _count_late_reads(history: History) -> int:
+    """Count the successful reads that are invoked after a successful write of their key."""
+    declared, is_ok = meanings(history.functions), history.outcome == OK
+    is_write = is_ok & history.calls(*(name for name, one in declared.items() if one.effect is Effect.WRITE))
+    is_read = is_ok & history.calls(*(name for name, one in declared.items() if one.may_find_nothing))
+    keys = np.unique(history.key, return_inverse=True)[1]
+    first_writes = np.full(len(history), NEVER)
+    np.minimum.at(first_writes, keys[is_write], history.invoked[is_write])
+    return int((is_read & (history.invoked > first_writes[keys])).sum())
+
+
+def _has_value(history: History, results: Codes) -> bool:
+    decoded = map(history.values.value, results.tolist())
+    return any(_get_stored(one) is not None or one.get("exists") or one.get("version") for one in decoded)
 
 
 def _are_written(results: list[Any], first_writes: Iterator[Any]) -> bool:

@@ -26,7 +26,7 @@ REFUSED_CONNECTION: Final = re.compile(r"conn(ection)?.?refused|connectexception
 TURNED_AWAY_TEXT: Final = r"^(refused|rejected)\W*$|too.?many.?requests|rate.?limit|throttl"
 """The request was turned away, which says nothing about the data."""
 REJECTION_TEXT: Final = re.compile(
-    r"conflict|precondition|condition.{0,3}check|reject|abort|roll.{0,3}back|serializ|deadlock|duplicate"
+    r"conflict|precondition|condition.{0,3}check|reject|abort|roll.{0,3}back|serializ|deadlock|duplicate|exhausted"
     r"|denied|forbidden|mismatch|already|\b4(?!08|99)[0-9]{2}\b|\b(40(001|p01)|23505)\b|^(6|9|10)$"
     r"|\b(lock|lock.wait|statement).time.?out"
 )

@@ -336,7 +336,8 @@ def _check_columns(columns: Mapping[str, Column], lines: Sequence[int]) -> None:
     if len(times) == 1:
         fix = (
             "give two of invoked, returned and duration. If the log has one time for each operation, give it "
-            "as both only if the operation took effect at that very time; otherwise give no times"
+            "as both only if the operation took effect at that very time; otherwise give no times. If a call "
+            "and its reply have a record each, return Invoke(..., time=) and Return(..., time=)"
         )
         raise HistoryError(f"the operations have no time but {times[0]}=", line=lines[0], fix=fix)
 

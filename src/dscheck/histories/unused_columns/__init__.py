@@ -19,6 +19,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.account import Omission
+from dscheck.common.lexicon.options import GUARANTEE_OPTIONS
 from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS
 from dscheck.common.lexicon.words import split_name
 from dscheck.common.option_names import format_option
@@ -30,7 +31,7 @@ from dscheck.histories.sources.column import Column
 from dscheck.histories.unused_columns import clocks, flags, parameters, request_ids, versions
 from dscheck.histories.unused_columns.headers import Topic, guess_topic
 from dscheck.histories.unused_columns.redundancy import is_redundant, is_row_number
-from dscheck.histories.unused_columns.sample import MAX_EPOCH_RATIO, MIN_EPOCH, Sample, Sampler
+from dscheck.histories.unused_columns.sample import MAX_EPOCH_RATIO, MIN_EPOCH, Sample, Sampler, parse_boolean
 from dscheck.histories.unused_columns.steps import Rows, StepSampler
 from dscheck.histories.unused_columns.ties import Tie
 from dscheck.histories.vocabulary import current_vocabulary
@@ -155,8 +156,15 @@ def _find_ties(header: str, sample: Sample) -> Iterator[Tie]:
     is_derived = is_plain and (is_row_number(sample) or is_redundant(sample))
     for detect in _DETECTORS_OF_DERIVED if is_derived else _DETECTORS:
         yield from detect(sample, topic)
-    if not is_derived and COMMON_OUTCOME_WORDS.isdisjoint(split_name(header)):
+    if not is_derived and _may_weaken_reads(header, sample):
         yield from parameters.find_read_options(sample, topic)
+
+
+def _may_weaken_reads(header: str, sample: Sample) -> bool:
+    """Return false for a column that says how a read ended, or that always asks for a guarantee."""
+    words = set(split_name(header))
+    is_guarantee = words & GUARANTEE_OPTIONS and all(map(parse_boolean, sample.cells))
+    return not is_guarantee and words.isdisjoint(COMMON_OUTCOME_WORDS | {"hit", "miss"})
 
 
 def _apply_ties(history: History, ties: Mapping[str, Sequence[Tie]], noun: str) -> History:

@@ -148,7 +148,9 @@ def find_read_options(sample: Sample, topic: Topic) -> Iterator[Tie]:
     # other detectors examine a cell that only reads without a result have, or that reads return
     options = collect_cells(row for row in reads if not row.call.is_negative and row.cell != row.call.value)
     rows = [row for row in reads if row.cell in options - of_writes]
-    if not rows or len(of_writes) != 1 or topic.is_descriptive or topic is Topic.PRESENCE:
+    if not rows or len(of_writes) != 1 or topic in (Topic.MEASURE, Topic.TIME, Topic.PRESENCE):
+        return
+    if topic.is_descriptive and of_writes != {""}:  # in a short log, the writes may agree by chance
         return
     if topic is Topic.UNKNOWN and not sample.is_boolean and all(map(lookup_status, sample.cells)):
         return

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 
 from dscheck.histories.formats.columns.fields import count_groups, group_rows
 from dscheck.histories.retries import merge_attempts
@@ -32,7 +34,7 @@ def find_retries(sample: Sample, topic: Topic) -> Iterator[Tie]:
     cells = sample.codes[is_set]
     # each process may count its own requests
     is_counted = all(any(map(str.isdigit, cell)) for cell in sample.cells)
-    scopes = [[cells], [cells, process]]
+    scopes: list[list[npt.NDArray[Any]]] = [[cells], [cells, process]]
     for scope in scopes if is_counted else scopes[:1]:
         groups, _ = group_rows(*scope)
         count = count_groups(groups)

@@ -182,8 +182,7 @@ def _separate_overlaps(schema: Schema, history: History) -> History:
     if schema.may_overlap:
         separated = doubt_moved_instants(split_processes(history))
         table = schema.table
-        has_derived_ends = schema.kind is RowKind.OPERATION and (table.is_exact or table.has("duration"))
-        if not has_derived_ends:
+        if not table.has("duration"):
             return separated
         remedy = "leave process= out" if table.is_exact else f"use {format_option('columns', 'process=')}"
         return doubt_constant_overlap(history.process, separated, remedy)

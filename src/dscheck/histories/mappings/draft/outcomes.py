@@ -8,7 +8,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from dscheck.common.lexicon.cells import FLAG_CELLS, LOG_LEVELS
-from dscheck.common.lexicon.errors import ERROR_TEXT, PLAINLY_MISSING, REFUSED_CONNECTION, TURNED_AWAY_TEXT
+from dscheck.common.lexicon.errors import (
+    ERROR_TEXT,
+    PLAINLY_MISSING,
+    REFUSED_CONNECTION,
+    REJECTION_TEXT,
+    TURNED_AWAY_TEXT,
+)
 from dscheck.common.lexicon.outcomes import COMMON_OUTCOME_WORDS, ERROR_WORDS, TURNED_AWAY_STATUSES
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.histories.errors import shorten_input
@@ -112,6 +118,8 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
             or (is_code and word == _ECONNREFUSED)
         ):
             guesses.outcomes[text] = "fail"
+        elif text not in of_writes and _marks_hits(text, field, guesses):
+            guesses.outcomes[text] = "ok"
         elif text in of_writes:
             guesses.outcomes[text] = "failure"
         elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
@@ -120,7 +128,34 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
             guesses.outcomes[text] = "false" if word in FLAG_CELLS and not is_false_a_failure else "failure"
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
-        guesses.questions.append(f"What does {field.name} mean if it is {listed}? See OUTCOMES.")
+        # "failure" is checked as fail and as unknown, so a word that may mean success needs an answer
+        failures = (text for text in unclear if guesses.outcomes[text] == "failure")
+        question = f"What does {field.name} mean if it is {listed}? See OUTCOMES."
+        guesses.add_question(
+            question, is_evident=all(_is_no_success(text, field, guesses) for text in failures)
+        )
+
+
+def _marks_hits(text: str, field: Field, guesses: Guesses) -> bool:
+    """Return whether each read with this text returned a value, and most of those were written."""
+    sources = (one for one in guesses.arguments.values() if isinstance(one, Field))
+    writes = [call for name, call, _ in guesses.iter_operations() if name in guesses.arguments]
+    written = {value for source in sources for value in source.at(writes)}
+    reads = ((name, end) for name, _, end in guesses.iter_operations() if field.texts[end] == text)
+    results = [guesses.results[name].texts[end] if name in guesses.results else "" for name, end in reads]
+    is_error_text = ERROR_TEXT.search(text.lower()) or is_not_found_error(text.lower())
+    return all(results) and 2 * sum(one in written for one in results) > len(results) and not is_error_text
+
+
+def _is_no_success(text: str, field: Field, guesses: Guesses) -> bool:
+    """Return whether the text or its field names an error, or reads have it too, and then have no result."""
+    word = normalise_cell(text)
+    is_error_text = ERROR_TEXT.search(word) or REJECTION_TEXT.search(word) or is_not_found_error(word)
+    if is_error_text or word in FLAG_CELLS or are_codes({word}) or field.words & _ERROR_NAMES:
+        return True
+    reads = ((name, end) for name, _, end in guesses.iter_operations() if name in guesses.results)
+    results = [guesses.results[name].texts[end] for name, end in reads if field.texts[end] == text]
+    return bool(results) and not any(results)
 
 
 def _guess_reply(guesses: Guesses) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from math import inf
 from typing import Any, Final
 
+from dscheck.common.formatting import shorten
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
@@ -17,6 +18,7 @@ from dscheck.specifications.functions import ArgumentKind, Effect
 _MOST: Final = 0.75
 _SEVERAL: Final = 4
 """Fewer values show no pattern."""
+_MAX_QUOTED: Final = 60
 _TOKEN: Final = re.compile(r"[\w.+-]+")
 _COMPOUND_KINDS: Final = (ArgumentKind.OLD_AND_NEW, ArgumentKind.TRANSFER)
 
@@ -34,7 +36,7 @@ def check_results(guesses: Guesses) -> None:
         for part in source if isinstance(source, tuple) else [source]:
             arguments.update(_read_cell(part, call, as_items=function.argument in _COMPOUND_KINDS))
         if function.needs_result if is_counter else function.may_find_nothing:
-            results.update(_read_cell(guesses.results.get(name), end, as_items=False))
+            results.update(_read_cell(guesses.results.get(name), end, as_items=guesses.fit("set")))
     if is_counter:
         _check_amounts(guesses, arguments, results - {"0"})
     elif arguments:
@@ -52,7 +54,7 @@ def _check_amounts(guesses: Guesses, amounts: set[str], counts: set[str]) -> Non
 def _check_forms(guesses: Guesses, arguments: set[str], results: set[str]) -> None:
     foreign = results - arguments
     if wrapped := find_wrapped(foreign, arguments) or find_wrapped(arguments - results, foreign):
-        outer, inner = map(shorten_input, wrapped)
+        outer, inner = (shorten(text, _MAX_QUOTED) for text in wrapped)
         guesses.unanswered.append(
             f"Are {outer!r} and {inner!r} the same value? Results that were never written differ from the "
             "arguments only by such a wrapper. If so, unwrap the value."
