@@ -151,6 +151,12 @@ def test_advice_on_a_time_to_live_does_not_repeat_the_option(tmp_path):
         read(write_table(tmp_path, "conn,command,key,arg,reply", *rows), columns="ttl=arg:s")
 
 
+def test_push_and_pop_may_be_those_of_a_queue(tmp_path):
+    rows = ("client,op,value", "a,push,1", "a,push,2", "a,pop,1")
+    assert follow_advice(write_table(tmp_path, *rows, "a,pop,2")) == [1, 0]
+    assert verify(write_table(tmp_path, *rows, "a,pop,1")).verdict is VIOLATED
+
+
 def test_a_tag_of_digits_may_be_no_counter(tmp_path):
     rows = [f"a,{op},k,v{at},{tag},200" for at, tag in enumerate((812, 456, 812)) for op in ("PUT", "GET")]
     assert follow_advice(write_table(tmp_path, "client,op,key,value,etag,status", *rows)) == [1, 0]

@@ -337,3 +337,18 @@ def test_the_members_of_a_set_are_no_wrapper(tmp_path):
     calls = [{"op": "SADD", "key": "s", "member": f"m{number}"} for number in range(3)]
     calls.append({"op": "SMEMBERS", "key": "s", "reply": ["m0", "m1", "m2"]})
     assert check(tmp_path, timed(calls)).exit_code == 0
+
+
+def test_replies_to_writes_that_vary_in_the_field_of_the_results_are_a_question(tmp_path):
+    calls = [
+        {**call, "reply": "OK" if call["op"] == "put" else call["value"]} for call in list_calls(rounds=8)
+    ]
+    calls = [call if call["op"] == "put" else {**call, "value": None} for call in calls]
+    assert check(tmp_path, timed(calls)).exit_code == 0
+    calls += [{"client": 0, "op": "delete", "key": "a", "reply": f"(integer) {count}"} for count in (1, 0)]
+    assert asks(check(tmp_path, timed(calls)), "What does reply mean for delete")
+
+
+def test_a_conditional_write_without_any_reply_is_a_question(tmp_path):
+    calls = [*list_calls(), {"client": 0, "op": "put", "key": "a", "value": "v9", "mode": "NX"}]
+    assert asks(check(tmp_path, timed(calls)), "What shows that such a put was refused")

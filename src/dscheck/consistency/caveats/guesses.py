@@ -8,8 +8,10 @@ from functools import partial
 
 import numpy as np
 
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import Reading
@@ -34,6 +36,11 @@ def iter_readings(
     for one in alternatives:
         if one.change is not None:
             yield Reading(one.cause, one.remedy, partial(_change_input, one.change), one.doubts)
+    datatype = state.decisions.datatype
+    if state.decisions.is_guessed and (other := get_data_type(datatype).look_alike):
+        guessed, rival = (format_option("model", name) for name in (datatype, other))
+        remedy = f"if it is one, use {guessed}; if not, use {rival}"
+        yield Reading(f"the guess that it is a {datatype}, and no {other}", remedy, partial(_as_type, other))
     yield from iter_echo_readings(state)
     yield from iter_version_readings(state, results)
     if state.decisions.is_initial_unknown and has_beginning:
@@ -49,6 +56,11 @@ def iter_readings(
 
 def _change_input(change: Change, state: Interpretation) -> list[Interpretation]:
     return [state.decisions.apply_to(change(state.source))]
+
+
+def _as_type(name: str, state: Interpretation) -> list[Interpretation]:
+    undecided = replace(state.decisions, model=name, names=None, datatype="", specification=None)
+    return [undecided.apply_to(state.source)]
 
 
 def _select_witnessed(

@@ -77,4 +77,5 @@ class PriorityQueueType(QueueType):
 
 class StackType(QueueType):
     specification = Stack
+    look_alike = "queue"
     near_linear = EngineAlgorithm(collections.STACK)

@@ -15,7 +15,7 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
-from dscheck.histories.errors import shorten_input
+from dscheck.histories.errors import DRAFT_FIX, shorten_input
 from dscheck.histories.history import MICRO_KINDS, NOT_VERSIONED, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
@@ -108,6 +108,7 @@ def _detect_name(history: History) -> str:
         f"recognised. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, or name the "
         f"data type with {format_option('model')}. It can be your own class, as in ./mine.py:Mine, or one "
         f"of {', '.join(SPECIFICATIONS)}"
+        + (f".\nOr {DRAFT_FIX}." if history.format in ("csv", "json") else "")
     )
 
 

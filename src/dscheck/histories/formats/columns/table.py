@@ -221,7 +221,10 @@ class Table:
         invalid = selected & self.calls.mark_writes() & ~self.mark_given("argument")
         if invalid.any():
             row = int(np.argmax(invalid))
-            fix = "write null if it was nil; if another column has it, use {columns=argument=...}"
+            fix = (
+                "write null if it was nil; if another column has it, use {columns=argument=...}, or "
+                "{columns=value=...} if reads fill that column too"
+            )
             if self.is_exact:
                 fix = "give it in the mapping; argument=None is nil"
             raise HistoryError(f"{self.calls.names[row]} has no argument", line=self.lines[row], fix=fix)

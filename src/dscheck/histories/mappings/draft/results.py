@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from math import inf
 from typing import Any, Final
 
@@ -42,6 +43,30 @@ def check_results(guesses: Guesses) -> None:
     elif arguments:
         _check_forms(guesses, arguments, results)
     _check_lists(guesses)
+    _check_unread_replies(guesses)
+
+
+def _check_unread_replies(guesses: Guesses) -> None:
+    """Ask about a field that varies for a function that does not use it, but that counts as read."""
+    if guesses.store is not None:  # it has its own questions
+        return
+    for field in dict.fromkeys(guesses.iter_value_fields()):
+        replies = defaultdict(set)
+        for name, call, end in guesses.iter_operations():
+            source = guesses.arguments.get(name) or ()
+            parts = source.values() if isinstance(source, Mapping) else source
+            operands = [parts] if isinstance(parts, Field) else list(parts)
+            is_used = field is guesses.results.get(name) or field in operands
+            is_echo = any(field.texts[end] == one.texts[call] for one in operands)
+            if not (is_used or is_echo or has_failed(guesses, end)):
+                replies[name].add(field.texts[end])
+        for name, texts in replies.items():
+            if len(texts) > 1:
+                listed = shorten(", ".join(map(repr, sorted(texts))), _MAX_QUOTED)
+                guesses.unanswered.append(
+                    f"What does {field.name} mean for {name}? It is {listed}. If it says whether the call "
+                    "changed something, give that as the result."
+                )
 
 
 def _check_amounts(guesses: Guesses, amounts: set[str], counts: set[str]) -> None:

@@ -358,6 +358,10 @@ def guess_condition(guesses: Guesses) -> None:
             guesses.condition = Condition(name, field, not is_absent, next(flags, None))
             meaning = "the key is absent" if is_absent else "it is the current value"
             guesses.questions.append(f"Does a {name} with {field.name} take effect only if {meaning}?")
+            if guesses.condition.result is None and guesses.roles.keys().isdisjoint(("outcome", "error")):
+                guesses.unanswered.append(
+                    f"What shows that such a {name} was refused? Its result is then False."
+                )
             return
 
 
