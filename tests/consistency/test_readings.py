@@ -162,6 +162,31 @@ def test_a_tag_of_digits_may_be_no_counter(tmp_path):
     assert follow_advice(write_table(tmp_path, "client,op,key,value,etag,status", *rows)) == [1, 0]
 
 
+def verify_calls(calls, hints, **options):
+    """Verify a mapping's sequential calls, each given as (function, key, argument, result)."""
+
+    @mapping(time_unit="ms", **hints)
+    def convert(row):
+        function, key, argument, result = calls[row["at"]]
+        return Op(function, argument, result, key=key, invoked=10 * row["at"], returned=10 * row["at"] + 1)
+
+    return verify([{"at": at} for at in range(len(calls))], mapping=convert, **options)
+
+
+def test_versions_that_look_like_one_counter_may_have_to_rise():
+    calls = [("put", key, version, {"version": version}) for key, version in (("a", 7), ("b", 9), ("a", 8))]
+    calls, hints = [*calls, ("get", "a", None, 8)], {"datatype": "versioned-kv"}
+    assert "the order of versions" in verify_calls(calls, hints).sentence()
+    assert verify_calls(calls, hints, model="versioned-kv:versions=revisions").verdict is VIOLATED
+    assert verify_calls(calls, hints, model="versioned-kv:versions=tags").verdict is HOLDS
+
+
+def test_a_map_with_a_ttl_may_be_the_argument_of_a_versioned_store():
+    calls = [("put", "k", {"value": 1, "ttl": 60}, None), ("get", "k", None, 1)]
+    assert "the guess that it is a kv" in verify_calls(calls, {}).sentence()
+    assert verify_calls(calls, {}, model="versioned-kv").verdict is HOLDS
+
+
 def test_a_counter_may_restart_after_a_deletion(tmp_path):
     rows = ("a,PUT,k,v,1,200", "a,DELETE,k,,,204", "a,PUT,k,w,1,200", "a,GET,k,w,1,200")
     assert verify(write_table(tmp_path, "client,op,key,value,etag,status", *rows)).verdict is HOLDS

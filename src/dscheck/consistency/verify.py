@@ -170,9 +170,11 @@ def run(
 
 
 def _is_undecidable(history: History) -> bool:
-    """Return whether both verdicts are in doubt, whatever the check finds, as with an unedited draft."""
+    """Return whether a verdict is out of reach: with a draft's open questions, or without any order."""
     cleared = {doubt for one in history.alternatives for doubt in one.doubts}
     has_doubt = any(one.may_hide_violation and one not in cleared for one in history.account.left_out)
+    if has_doubt and not history.ordered_in_time and len(set(history.process.tolist())) == len(history):
+        return True
     return has_doubt and any(one.change is None and one.keys is None for one in history.alternatives)
 
 

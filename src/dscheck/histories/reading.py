@@ -268,6 +268,8 @@ def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, An
     except HistoryError as error:
         if isinstance(error, OpenQuestions) and "draft" not in str(error):
             error.advice = f"Or {DRAFT_FIX}."
+        elif format is None and error.line == 1 and not error.fix and module.NAME in ("jsonl", "jepsen-json"):
+            error.fix = f"if it is another kind of log, {DRAFT_FIX}"
         raise error.with_file(paths[0]) from error.__cause__
     except RecursionError as error:
         raise HistoryError("values are nested too deeply", file=paths[0]) from error

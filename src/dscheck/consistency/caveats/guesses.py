@@ -37,7 +37,12 @@ def iter_readings(
         if one.change is not None:
             yield Reading(one.cause, one.remedy, partial(_change_input, one.change), one.doubts)
     datatype = state.decisions.datatype
-    if state.decisions.is_guessed and (other := get_data_type(datatype).look_alike):
+    is_violated = any(result.verdict is Verdict.VIOLATED for result in results)
+    if (
+        state.decisions.is_guessed
+        and is_violated
+        and (other := get_data_type(datatype).find_look_alike(state.history))
+    ):
         guessed, rival = (format_option("model", name) for name in (datatype, other))
         remedy = f"if it is one, use {guessed}; if not, use {rival}"
         yield Reading(f"the guess that it is a {datatype}, and no {other}", remedy, partial(_as_type, other))

@@ -61,10 +61,12 @@ class DataType:
     """Whether each call is a transaction, so that a history of the detected type has isolation levels."""
     needs_order = True
     """Whether the order of operations matters, and with it the resolution of the clock."""
-    look_alike = ""
-    """Another type whose functions go by the same names. If this one was guessed, a violation needs both."""
     violation = ""
     """A plainer name for what is not linearizable, such as "a duplicate id"."""
+
+    def find_look_alike(self, history: History) -> str:
+        """Return another type that fits the calls. If this one was guessed, a violation must show in both."""
+        return ""
 
     # Levels
 

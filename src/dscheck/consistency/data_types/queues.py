@@ -77,5 +77,7 @@ class PriorityQueueType(QueueType):
 
 class StackType(QueueType):
     specification = Stack
-    look_alike = "queue"
     near_linear = EngineAlgorithm(collections.STACK)
+
+    def find_look_alike(self, history: History) -> str:
+        return "queue"

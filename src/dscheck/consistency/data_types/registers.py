@@ -9,6 +9,7 @@ from dscheck.consistency.interpretation.delete_results import interpret_deletes
 from dscheck.consistency.linearizability import prelude
 from dscheck.consistency.linearizability.near_linear import registers
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.consistency.versioned_kv.advice import has_store_arguments
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.key_value import KeyValue
@@ -50,6 +51,9 @@ class KeyValueType(RegisterType):
 
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
         return interpret_deletes(history)
+
+    def find_look_alike(self, history: History) -> str:
+        return "versioned-kv" if has_store_arguments(history) else ""
 
 
 def _replace_empty_strings(history: History) -> Codes:

@@ -100,15 +100,15 @@ def _detect_name(history: History) -> str:
         return _disambiguate(history, name, used)
     if is_versioned_kv(history, used):
         return "versioned-kv"
+    draft = f". Or {DRAFT_FIX}" if history.format in ("csv", "json") else ""
     if reasons := [text for text in history.hints.get("warnings", ()) if text.startswith(NOT_VERSIONED)]:
-        raise DscheckError(f"no data type is recognised. {history.name} is {reasons[0]}")
+        raise DscheckError(f"no data type is recognised. {history.name} is {reasons[0]}{draft}")
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
         f"{history.name} has the functions {shorten_input(found)}: no data type is "
         f"recognised. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, or name the "
         f"data type with {format_option('model')}. It can be your own class, as in ./mine.py:Mine, or one "
-        f"of {', '.join(SPECIFICATIONS)}"
-        + (f".\nOr {DRAFT_FIX}." if history.format in ("csv", "json") else "")
+        f"of {', '.join(SPECIFICATIONS)}" + draft
     )
 
 

@@ -13,16 +13,19 @@ from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.histories.history import History
 from dscheck.histories.values import ATOM, COMPOUND
 
-_CONDITIONS: Final = frozenset(("if_absent", "if_present", "if_value", "if_version"))
+_OPTIONS: Final = frozenset(("if_absent", "if_present", "if_value", "if_version", "ttl", "lease"))
+
+
+def has_store_arguments(history: History) -> bool:
+    """Return whether the argument of a `put` is a map with a value, and a condition or a lifetime."""
+    is_compound = history.calls("put") & (history.argument >= COMPOUND) & (history.argument < ATOM)
+    arguments = map(history.values.value, np.unique(history.argument[is_compound]).tolist())
+    return any(isinstance(one, Mapping) and "value" in one and _OPTIONS & set(one) for one in arguments)
 
 
 def add_model_advice(history: History, results: list[LevelResult]) -> list[LevelResult]:
-    """Add the advice to each witness of a `kv`, if an argument is a map with a value and a condition."""
-    if not any(result.anomalies for result in results):
-        return results
-    is_compound = history.calls("put") & (history.argument >= COMPOUND) & (history.argument < ATOM)
-    arguments = map(history.values.value, np.unique(history.argument[is_compound]).tolist())
-    if not any(isinstance(one, Mapping) and "value" in one and _CONDITIONS & set(one) for one in arguments):
+    """Add the advice to each witness of a `kv` that has such arguments."""
+    if not (any(result.anomalies for result in results) and has_store_arguments(history)):
         return results
     advice = (
         f"kv takes a whole map for the value; for conditions, use {format_option('model', 'versioned-kv')}"

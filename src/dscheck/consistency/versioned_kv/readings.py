@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from dscheck.common.account import Account, Omission
@@ -17,7 +18,9 @@ from dscheck.histories.history import OK, History
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 _SAMPLE: Final = 1000
-"""The number of arguments in which a `ttl` is looked for."""
+"""The number of calls that show whether there is a `ttl`, and how versions are counted."""
+_MAX_STEP: Final = 10
+"""The most by which a store's revision rises for each call, on average."""
 
 
 def iter_version_readings(state: Interpretation, results: Sequence[LevelResult]) -> Iterator[Reading]:
@@ -37,7 +40,15 @@ def iter_version_readings(state: Interpretation, results: Sequence[LevelResult])
         remedy = f"if it must, use {unique}; if a version may come back, use {counter}"
         reason = "no linearization was found in which each stands for one value of its key"
         doubt = Omission("the reuse of versions", 1, reason, remedy, may_hide_violation=True)
-        yield Reading(reason, remedy, _with_unique_tags, (doubt,))
+        yield Reading(reason, remedy, partial(_with_versions, "tags"), (doubt,))
+    if is_reusable and source.format == "mapping" and _may_be_revisions(state.history):
+        rising, opaque = (
+            format_option("model", f"versioned-kv:versions={one}") for one in ("revisions", "tags")
+        )
+        remedy = f"if they must, use {rising}; if they are only compared, use {opaque}"
+        reason = "no linearization was found in which they rise with each write to the store"
+        doubt = Omission("the order of versions", 1, reason, remedy, may_hide_violation=True)
+        yield Reading(reason, remedy, partial(_with_versions, "revisions"), (doubt,))
 
 
 def _with_revisions(state: Interpretation) -> list[Interpretation]:
@@ -47,11 +58,26 @@ def _with_revisions(state: Interpretation) -> list[Interpretation]:
     return [Decisions(account=Account(allow_vacuous=True)).apply_to(whole)]
 
 
-def _with_unique_tags(state: Interpretation) -> list[Interpretation]:
+def _with_versions(rule: str, state: Interpretation) -> list[Interpretation]:
     store = copy(state.decisions.specification)
     assert isinstance(store, VersionedKeyValue)
-    store.versions = "tags"
+    store.versions = rule
     return [state.decide(specification=store)]
+
+
+def _may_be_revisions(history: History) -> bool:
+    """Return whether the versions look like one counter of the whole store: dense, and each of one key."""
+    owners: dict[int, int] = {}
+    for key, code in zip(history.key[:_SAMPLE].tolist(), history.result[:_SAMPLE].tolist(), strict=True):
+        result = history.values.value(code)
+        if not isinstance(result, dict) or (version := result.get("version")) is None:
+            continue
+        if version == 0 and result.get("value", True) is None:  # an absent key
+            continue
+        if type(version) is not int or version < 1 or owners.setdefault(version, key) != key:
+            return False
+    is_dense = bool(owners) and max(owners) - min(owners) < _MAX_STEP * min(len(history), _SAMPLE)
+    return is_dense and (len(set(owners.values())) > 1 or not _may_restart(history))
 
 
 def _may_restart(history: History) -> bool:

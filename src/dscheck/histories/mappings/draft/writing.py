@@ -145,6 +145,8 @@ class _Writer:
         if self._guesses.outcomes:
             yield "# ok; fail (no effect); unknown (may have taken effect); absent (nothing was found)."
             yield '# With "failure" the history must pass both as fail and as unknown.'
+            if self._guesses.store or self._guesses.condition or "cas" in self._guesses.meanings:
+                yield '# A write whose condition was false is "ok", and its result is False.'
             yield "OUTCOMES = {"
             yield from (
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
