@@ -12,7 +12,7 @@ import pytest
 
 from command import dscheck
 from consistency.test_alternatives import stale_reads
-from dscheck import Op, Verdict, mapping, read, verify
+from dscheck import Op, Verdict, fields_of, mapping, read, verify
 from dscheck.common.account import Omission
 from dscheck.histories.alternatives import forget_outcomes, with_doubts
 from dscheck.histories.history import Alternative
@@ -216,6 +216,24 @@ def test_a_written_value_in_a_wrapper_is_no_violation(tmp_path, form):
     assert "written values in another form" in verify(path).sentence()
     path = write_table(tmp_path, "client,op,key,value", "a,put,k,s1", f"b,get,k,{form.format('s12')}")
     assert verify(path).verdict is VIOLATED
+
+
+def test_a_parameter_without_a_value_may_select_a_weaker_level():
+    calls = [("PUT", "/k", 1), ("PUT", "/k", 2), ("GET", "/k", 2), ("GET", "/k?stale", 1)]
+    records = [{"op": op, "url": url, "value": value, "at": at} for at, (op, url, value) in enumerate(calls)]
+
+    @mapping(time_unit="ms")
+    def convert(row):
+        key, at = fields_of(row, "url")[0], row["at"]
+        return Op(row["op"], value=row["value"], key=key, invoked=10 * at, returned=10 * at + 1)
+
+    assert "may be due to the unused field url.stale" in verify(records, mapping=convert).sentence()
+
+
+@pytest.mark.parametrize("found", ["v", "w"])
+def test_the_query_of_a_url_may_be_no_part_of_the_key(tmp_path, found):
+    rows = ("a,put,/k,v", "a,put,/k?cas=7,w", f"b,get,/k,{found}")
+    assert "keys such as /k?cas=7" in verify(write_table(tmp_path, "client,op,key,value", *rows)).sentence()
 
 
 def test_results_were_misread_if_no_read_returns_a_value(tmp_path):

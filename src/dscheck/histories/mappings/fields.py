@@ -161,7 +161,7 @@ class UnreadFields:
     def to_columns(self) -> dict[str, Column]:
         """Return the fields that were read in no record, by names such as `request.size`."""
         return {
-            ".".join(map(str, path)): self._concatenate(parts)
+            ".".join(map(str, path)): _mark_presence(self._concatenate(parts))
             for path, parts in self._parts.items()
             if not self._was_read(path)
         }
@@ -187,6 +187,12 @@ class UnreadFields:
         for name in path[:-1]:
             usage = usage.nested.get(name) or Usage()
         return path[-1] in usage.read or path[-1] in usage.nested
+
+
+def _mark_presence(column: Column) -> Column:
+    """Give a text to a field that says something only by being there, such as `?stale` in a URL."""
+    is_flag = len(column.distinct) == 2 and all(cell is MISSING or cell == "" for cell in column.distinct)
+    return column.recode(lambda cell: cell if cell is MISSING else "given") if is_flag else column
 
 
 def _iter_unread(

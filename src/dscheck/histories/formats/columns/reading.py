@@ -65,6 +65,7 @@ from dscheck.histories.sources.locations import find_common_folder, unpack_error
 from dscheck.histories.sources.rows import Rows
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.unwritten_values import with_misread_values
+from dscheck.histories.url_keys import doubt_queries_in_keys
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import has_own_functions
 
@@ -123,6 +124,7 @@ def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> His
     history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
     history = allow_expiry(schema.table, history, rows, operations.owners)
     history = history if has_own_functions.get() else with_misread_values(history)
+    history = history if schema.table.is_exact else doubt_queries_in_keys(history)
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
     if columns := _collect_unused(schema):
