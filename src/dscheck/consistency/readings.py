@@ -90,9 +90,8 @@ def _confirm_violations(
                 confirmed[result.level] = _doubt_violation(result, group, state.recorded.account)
                 continue
             other, repeated = remaining[result.level]
-            if _leaves_out_operations(
-                other.recorded, state.recorded
-            ):  # so it may explain the first witnesses
+            # a reading that leaves operations out may explain the first witnesses
+            if _leaves_out_operations(other.recorded, state.recorded):
                 confirmed[result.level] = _choose_witnesses(result, repeated)
         standing = [result for result in standing if result.level in remaining]
     return [confirmed[result.level] for result in results]

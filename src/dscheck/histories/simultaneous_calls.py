@@ -37,7 +37,7 @@ def doubt_order_of_instants(history: History) -> History:
     if starts is None or ends is None:
         return history
     instants = np.flatnonzero(~_mark_lasting(starts, ends) & (history.outcome != FAIL))
-    before, after = _pair_neighbours(history.process, instants)
+    before, after = pair_neighbours(history.process, instants)
     is_tied = (starts[before] == starts[after]) & (history.line[before] != history.line[after])
     if not is_tied.any():
         return history
@@ -62,7 +62,7 @@ def _mark_lasting(starts: Numbers, ends: Numbers) -> npt.NDArray[np.bool_]:
     return lasts
 
 
-def _pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
+def pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
     """Return each of these rows that has a next one of its process, and that next one."""
     rows = rows[np.argsort(process[rows], kind="stable")]
     is_same = process[rows[:-1]] == process[rows[1:]]
@@ -70,13 +70,13 @@ def _pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
 
 
 def _overlap(process: Numbers, starts: Numbers, ends: Numbers, order: Rows) -> bool:
-    before, after = _pair_neighbours(process, order)
+    before, after = pair_neighbours(process, order)
     return bool(((ends[before] > starts[after]) & (ends[before] != NEVER)).any())
 
 
 def _find_moved(history: History) -> tuple[Rows, Rows]:
     """Return the consecutive calls of a process that the input lists the other way round."""
-    before, after = _pair_neighbours(history.process, np.arange(len(history)))
+    before, after = pair_neighbours(history.process, np.arange(len(history)))
     is_moved = history.line[before] > history.line[after]
     if history.file is not None:
         first, second = history.file[before], history.file[after]

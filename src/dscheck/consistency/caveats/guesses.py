@@ -46,8 +46,9 @@ def iter_readings(
         guessed, rival = (format_option("model", name) for name in (datatype, other))
         remedy = f"if it is one, use {guessed}; if not, use {rival}"
         yield Reading(f"the guess that it is a {datatype}, and no {other}", remedy, partial(_as_type, other))
-    yield from iter_echo_readings(state)
-    yield from iter_version_readings(state, results)
+    if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
+        yield from iter_echo_readings(state)
+        yield from iter_version_readings(state, results)
     if state.decisions.is_initial_unknown and has_beginning:
         yield MISSING_WRITES
     on_keys = [one for one in alternatives if one.change is None and one.keys != frozenset()]

@@ -231,6 +231,7 @@ class _Aggregator:
         algorithm = "none"
         if results:
             algorithm = f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
+        question = next((result.question for result in results if result.question), "")
         verdict = Verdict.UNDECIDED if doubts else Verdict.HOLDS
         return LevelResult(
             level=LEVEL,
@@ -242,9 +243,7 @@ class _Aggregator:
             vacuous=vacuous,
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},
-            question=""
-            if self.first_violation
-            else next((one.question for one in results if one.question), ""),
+            question="" if self.first_violation else question,
             account=_sum_accounts([result.account for result in results]),
         )
 

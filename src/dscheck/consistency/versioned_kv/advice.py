@@ -12,8 +12,9 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.level_result import Anomaly, LevelResult
 from dscheck.histories.history import History
 from dscheck.histories.values import ATOM, COMPOUND
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
-_OPTIONS: Final = frozenset(("if_absent", "if_present", "if_value", "if_version", "ttl", "lease"))
+_OPTIONS: Final = frozenset((*CONDITIONS, "ttl", "lease"))
 
 
 def has_store_arguments(history: History) -> bool:

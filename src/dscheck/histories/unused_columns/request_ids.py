@@ -42,10 +42,8 @@ def find_retries(sample: Sample, topic: Topic) -> Iterator[Tie]:
             ids = len(history) + np.arange(len(history))
             ids[is_write] = groups[is_write[is_set]]
             if len(np.unique(ids)) < len(ids):
-                merge, phrase = (
-                    partial(merge_attempts, ids),
-                    "repeats for equal calls, as the id of a retry would",
-                )
+                merge = partial(merge_attempts, ids)
+                phrase = "repeats for equal calls, as the id of a retry would"
                 yield Tie(phrase=phrase, role="call", cleared_by=merge, explained_by=merge)
             return
 

@@ -8,17 +8,16 @@ from dscheck.common.errors import DscheckError
 from dscheck.specifications.equality import same
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import UNKNOWN, Call, format_literal
-from dscheck.specifications.versioned_kv.maps import Fields
+from dscheck.specifications.versioned_kv.maps import CONDITIONS, Fields
 
 Map = dict[str, Any]
 
 ENTRY_FIELDS: Final = ("value", "exists", "version", "created", "writes")
-_CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 _SELECTION: Final = ("key", "keys", "prefix", "start", "end")
 _ARGUMENTS: Final = {
     "get": ("key", "at"),
-    "put": ("key", "value", *_CONDITIONS, "ttl", "lease"),
-    "delete": (*_SELECTION, *_CONDITIONS),
+    "put": ("key", "value", *CONDITIONS, "ttl", "lease"),
+    "delete": (*_SELECTION, *CONDITIONS),
     "range": (*_SELECTION, "limit", "at", "atomic"),
     "txn": ("if", "then", "else"),
     "expire": ("key", "ttl"),
@@ -49,7 +48,7 @@ _RESULTS: Final = {
 }
 _REFUSABLE: Final = ("put", "delete", "expire", "renew", "revoke")
 _NULL_MEANS_ABSENT: Final = ("previous", "if_value", "value")
-_NOT_IN_STEPS: Final = {*_CONDITIONS, "ttl", "revision", "error"}
+_NOT_IN_STEPS: Final = {*CONDITIONS, "ttl", "revision", "error"}
 
 
 class ParsedCall:

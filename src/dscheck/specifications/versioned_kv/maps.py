@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
+
+CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
+"""The fields of an argument that make a write conditional."""
 
 
 @dataclass(frozen=True, repr=False)

@@ -39,7 +39,7 @@ from dscheck.histories.formats.columns.key_value.recognition import (
     recognise,
     separate_watches,
 )
-from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, translate
+from dscheck.histories.formats.columns.key_value.translation import translate
 from dscheck.histories.formats.columns.mapping import Roles, assign_roles, parse_mapping, strip_units
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
@@ -68,6 +68,7 @@ from dscheck.histories.unwritten_values import with_misread_values
 from dscheck.histories.url_keys import doubt_queries_in_keys
 from dscheck.histories.validation import validate
 from dscheck.histories.vocabulary import has_own_functions
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 _ROW_READERS: Final = {
     RowKind.OPERATION: read_operation_rows,

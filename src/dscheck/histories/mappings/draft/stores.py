@@ -296,7 +296,7 @@ class _Explanation:
         )
 
     def _choose_versions(self, field: Field, writes: Sequence[tuple[str, str, str]]) -> None:
-        """Choose the rule for versions. Numbers may have to rise, which only their name can tell."""
+        """Choose the rule for versions. Only the name of a field shows whether its numbers must rise."""
         name = _simplify_name(field)
         if self._has_revisions:
             self._store.options["versions"] = "revisions"

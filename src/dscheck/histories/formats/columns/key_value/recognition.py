@@ -19,7 +19,7 @@ from dscheck.histories.formats.columns.inference.schema import Schema, infer_sch
 from dscheck.histories.formats.columns.key_value import replies, requests, versions
 from dscheck.histories.formats.columns.key_value.log import Log
 from dscheck.histories.formats.columns.key_value.names import find_candidates, with_value_columns
-from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, Details
+from dscheck.histories.formats.columns.key_value.translation import Details
 from dscheck.histories.formats.columns.parsing.typed_cells import Cells, parse_cells
 from dscheck.histories.formats.columns.parsing.values import VALUE_ROLES
 from dscheck.histories.formats.columns.rows.events import read_event_rows
@@ -32,6 +32,7 @@ from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NEVER
 from dscheck.histories.sources.column import Column
 from dscheck.specifications.meanings import fit_one_type
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 Readers = Mapping[str, Callable[[Log, Field, str], None]]
 """The function that reads a column of each role, in the order in which they run."""

@@ -22,11 +22,12 @@ from dscheck.histories.formats.columns.key_value.requests import (
     parse_count,
     parse_flag,
 )
-from dscheck.histories.formats.columns.key_value.translation import CONDITIONS, UNSET, Maps
+from dscheck.histories.formats.columns.key_value.translation import UNSET, Maps
 from dscheck.histories.formats.columns.status.meanings import Status
 from dscheck.histories.history import FAIL, NEVER, OK
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.values import ATOM, COMPOUND, NIL, Codes
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 _NEEDING_A_TARGET: Final = ("expire", "renew", "revoke")
 _HTTP_SUCCESS: Final = r"^20[0146]$"

@@ -21,9 +21,9 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import UNITS, is_empty, parse_identifier
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.key_value.log import Log
-from dscheck.histories.formats.columns.key_value.translation import CONDITIONS
 from dscheck.histories.formats.columns.parsing.dates import rewrite_durations
 from dscheck.histories.values import NIL, Codes
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 LEASE_FUNCTIONS: Final = ("grant", "renew", "revoke")
 _COMMAND_UNITS: Final = {**EXPIRING_COMMANDS, "leasekeepalive": "s"}

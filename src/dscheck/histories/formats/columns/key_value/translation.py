@@ -24,10 +24,10 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import OK, Alternative, History, renumber_positions, select_rows
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import NIL, Codes, Values
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 UNSET: Final = NIL + 1
 """In place of a code: the field is left out."""
-CONDITIONS: Final = ("if_absent", "if_present", "if_value", "if_version")
 _RENAMED: Final = {"head": "get", "cas": "put", "list": "range", "delete_prefix": "delete"}
 _OF_SEVERAL_KEYS: Final = ("list", "watch", "delete_prefix")
 

@@ -17,6 +17,7 @@ from dscheck.histories.alternatives import apply_differences, with_doubts
 from dscheck.histories.building import positions
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import INFO, NEVER, History
+from dscheck.histories.simultaneous_calls import pair_neighbours
 from dscheck.histories.values import Codes
 from dscheck.specifications.meanings import match_functions
 
@@ -35,10 +36,8 @@ def _get_intervals(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray
 def has_overlaps(history: History) -> bool:
     """Return whether a process invokes an operation before its previous one has returned."""
     starts, ends = _get_intervals(history)
-    order = np.argsort(history.process, kind="stable")
-    before, after = order[:-1], order[1:]
-    is_pending = (history.outcome[before] != INFO) & (ends[before] > starts[after])
-    return bool((is_pending & (history.process[before] == history.process[after])).any())
+    before, after = pair_neighbours(history.process, np.arange(len(history)))
+    return bool(((history.outcome[before] != INFO) & (ends[before] > starts[after])).any())
 
 
 def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> History:
@@ -51,9 +50,9 @@ def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> His
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None or np.array_equal(process, history.process):
         return history
-    order = np.argsort(process, kind="stable")
-    is_pair = (process[order[:-1]] == process[order[1:]]) & (ends[order[:-1]] != NEVER)
-    before, after = order[:-1][is_pair], order[1:][is_pair]
+    before, after = pair_neighbours(process, np.arange(len(history)))
+    has_ended = ends[before] != NEVER
+    before, after = before[has_ended], after[has_ended]
     count = int((ends[before] > starts[after]).sum())
     if count < max(_SEVERAL, _MOST * len(before)):
         return history
