@@ -36,6 +36,7 @@ LAYERS = [
     ["dscheck._engine", "dscheck._compat", "dscheck.common"],
     ["dscheck.specifications"],
     ["dscheck.histories"],
+    ["dscheck.harness"],
     ["dscheck.recording"],
     ["dscheck.consistency"],
     ["dscheck.simulation"],
@@ -56,11 +57,12 @@ LAYERS = [
 INDEPENDENT = {
     "dscheck.checker": (
         "dscheck.histories",
+        "dscheck.harness",
         "dscheck.recording",
         "dscheck.consistency",
         "dscheck.simulation",
     ),
-    "dscheck.consistency": ("dscheck.recording",),
+    "dscheck.consistency": ("dscheck.harness", "dscheck.recording"),
 }
 """Lower layers that a package does not import either."""
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from benchmarks.process import BenchmarkError, log
 from benchmarks.simulation.languages import TOOLS, build_node, run_twice
 from dscheck.simulation.machines.supervised import UnsupportedError
-from dscheck.simulation.plan import FAULT_KINDS, Settings
+from dscheck.simulation.settings import FAULT_KINDS, Settings
 
 
 def _parse_arguments() -> argparse.Namespace:

@@ -6,9 +6,10 @@ import json
 from collections import deque
 from typing import Any
 
+from dscheck.harness.plan import Plan, Step
 from dscheck.simulation.machines.machine import Chunk, Host, Machine, Turn
-from dscheck.simulation.plan import Plan, Settings, Step
 from dscheck.simulation.run import Run, execute
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import find_workload
 
 Json = dict[str, Any]

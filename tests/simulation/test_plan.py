@@ -8,16 +8,9 @@ from typing import Any
 import pytest
 
 from dscheck.common.stored import StoredFileError
-from dscheck.simulation.plan import (
-    FAULT_KINDS,
-    FAULTS,
-    SECOND,
-    CallStep,
-    FaultStep,
-    Plan,
-    Settings,
-    draw_plan,
-)
+from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.plan import draw_plan
+from dscheck.simulation.settings import FAULT_KINDS, FAULTS, Settings
 
 
 def test_plans_cover_all_faults_and_survive_json() -> None:
@@ -74,10 +67,12 @@ def test_invalid_settings_are_refused(change: dict[str, Any], problem: str) -> N
         ({"time": -1, "node": "n0", "number": 1}, "time is -1"),
         ({"time": 0, "node": "n9", "number": 1}, "no node 'n9'"),
         ({"time": 0, "node": "n0", "number": 0}, "another call"),
+        (FaultStep(0, "flood", 0, ("n0",)).to_json(), "no fault 'flood'"),
         (FaultStep(0, "kill", 0, ("n0",)).to_json() | {"nodes": []}, "at least one node"),
         (FaultStep(0, "kill", 0, ("n0",)).to_json() | {"trigger_count": 0}, "trigger_count=0"),
     ],
 )
 def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
     with pytest.raises(StoredFileError, match=rf"steps\[1\]: .*{problem}"):
-        Plan.from_json({"seed": 0, "steps": [CallStep(0, "n0", 0).to_json(), step]}).validate(Settings())
+        plan = Plan.from_json({"seed": 0, "steps": [CallStep(0, "n0", 0).to_json(), step]})
+        plan.validate(["n0"], ["kill"])

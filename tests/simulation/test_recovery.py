@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from dscheck.common.verdict import Verdict
+from dscheck.harness.plan import SECOND, CallStep, FaultStep
 from dscheck.simulation.checking import check_run
-from dscheck.simulation.plan import SECOND, CallStep, FaultStep
 from dscheck.simulation.workloads import find_workload
 from simulation.fake_machines import FakeHost, Json
 from simulation.test_run import CALL, Gossip

@@ -7,12 +7,14 @@ from typing import Any
 
 import pytest
 
+from dscheck.harness.plan import MILLISECOND as MS
+from dscheck.harness.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.envelopes import build_envelope
 from dscheck.simulation.machines.machine import Turn
-from dscheck.simulation.plan import FAULT_KINDS, FAULTS, SECOND, FaultStep, Plan, Settings, draw_plan
-from dscheck.simulation.plan import MILLISECOND as MS
+from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.rounds import PhaseDetector
 from dscheck.simulation.run import Run, execute
+from dscheck.simulation.settings import FAULT_KINDS, FAULTS, Settings
 from dscheck.simulation.trace import Message
 from dscheck.simulation.workloads import find_workload
 from simulation.fake_machines import Echo, FakeHost, FakeMachine, Json

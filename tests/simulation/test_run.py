@@ -8,19 +8,12 @@ import pickle
 import pytest
 
 from dscheck.common.verdict import Verdict
+from dscheck.harness.plan import MILLISECOND as MS
+from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan, Trigger
 from dscheck.simulation.checking import check_run
-from dscheck.simulation.plan import (
-    FAULT_KINDS,
-    SECOND,
-    CallStep,
-    FaultStep,
-    Plan,
-    Settings,
-    Trigger,
-    draw_plan,
-)
-from dscheck.simulation.plan import MILLISECOND as MS
+from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.run import Run, execute
+from dscheck.simulation.settings import FAULT_KINDS, Settings
 from dscheck.simulation.trace import Message
 from dscheck.simulation.workloads import find_workload
 from simulation.fake_machines import Echo, FakeHost, Json

@@ -19,7 +19,7 @@ from command import dscheck
 from dscheck import DscheckError, Simulation, Verdict, simulate
 from dscheck.common.cluster import Cluster
 from dscheck.common.limits import Budget, LimitReached
-from dscheck.simulation.plan import CallStep, FaultStep
+from dscheck.harness.plan import CallStep, FaultStep
 from dscheck.simulation.run import execute
 from dscheck.simulation.search import trial
 from dscheck.simulation.search.seeds import Summaries, search_seeds

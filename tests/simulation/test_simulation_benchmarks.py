@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from dscheck.simulation.plan import FAULT_KINDS, SECOND, Settings
+from dscheck.harness.plan import SECOND
+from dscheck.simulation.settings import FAULT_KINDS, Settings
 from dscheck.simulation.workloads import WORKLOADS
 from source_tree import ROOT
 

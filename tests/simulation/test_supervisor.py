@@ -12,12 +12,13 @@ from textwrap import dedent
 import pytest
 
 from dscheck.common.errors import DscheckError
+from dscheck.harness.plan import CallStep, FaultStep, Plan
 from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
-from dscheck.simulation.plan import CallStep, FaultStep, Plan, Settings
 from dscheck.simulation.run import execute
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import find_workload
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from itertools import permutations
 from random import Random
 from time import sleep
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.harness.partitions import PARTITIONS, list_cut_links
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.clocks import Clock
 from dscheck.recording.disks import count_delayed_syncs, delay_syncs, require_strace
@@ -109,17 +109,6 @@ _SERVER_FAULTS: Final[Mapping[str, Callable[[System, Sequence[int]], AbstractCon
 }
 
 
-PARTITIONS: Final[Mapping[str, Callable[[int, int, int], bool]]] = {
-    "partition:leader": lambda source, target, size: 0 in (source, target),
-    "partition:follower": lambda source, target, size: size - 1 in (source, target),
-    "partition:halves": lambda source, target, size: (source < size // 2) != (target < size // 2),
-    "partition:one-way": lambda source, target, size: target == 0,
-    "partition:ring": lambda source, target, size: (
-        abs(source - target) not in {1, size - 1 if size > 3 else 1}
-    ),
-}
-"""For each partition, whether it cuts the link from `source` to `target`. Node 0 is the leader."""
-
 _PACKET_FAULTS: Final[Mapping[str, Mapping[str, Any]]] = {
     "delay": {"delay": 0.1},
     "drop": {"loss": 0.3},
@@ -190,13 +179,7 @@ def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
     """Return the `Network.shape` settings for a network fault. `nodes[0]` is the leader."""
     if fault in _PACKET_FAULTS:
         return _PACKET_FAULTS[fault]
-    links = permutations(range(len(nodes)), 2)
-    is_cut = PARTITIONS[fault]
-    return {
-        "cut": [
-            (nodes[source], nodes[target]) for source, target in links if is_cut(source, target, len(nodes))
-        ]
-    }
+    return {"cut": list_cut_links(fault, nodes)}
 
 
 def inject(fault: str, system: System, leader: int, recorder: Recorder, rng: Random) -> bool:

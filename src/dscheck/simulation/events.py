@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Doubt
 from dscheck.common.option_names import format_option
-from dscheck.simulation.plan import MILLISECOND, SECOND
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import Failure, Limit, RunEnded
 
 _MAX_LAG_SECONDS: Final = 0.05

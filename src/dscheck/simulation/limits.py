@@ -10,7 +10,8 @@ from typing import Final
 from dscheck.common.account import Doubt
 from dscheck.common.formatting import format_duration, format_size, plural
 from dscheck.common.option_names import format_option
-from dscheck.simulation.plan import SECOND, Settings
+from dscheck.harness.plan import SECOND
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Failure, Limit, Message, RunEnded
 
 _BURST_HOPS: Final = 200

@@ -11,11 +11,12 @@ from itertools import count, permutations
 from typing import Final
 
 from dscheck.common.formatting import format_duration, join_with_and
-from dscheck.recording.faults import PARTITIONS, build_shape
+from dscheck.harness.partitions import PARTITIONS, list_cut_links
+from dscheck.harness.plan import SECOND, FaultStep
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import LinkFault
 from dscheck.simulation.nodes import Node, Watch
-from dscheck.simulation.plan import NETWORK_FAULTS, SECOND, FaultStep
+from dscheck.simulation.settings import NETWORK_FAULTS
 from dscheck.simulation.trace import Fault
 from dscheck.simulation.world import World
 
@@ -218,8 +219,7 @@ class Nemesis:
 
 def _list_links(fault: str, targets: Sequence[str], names: Sequence[str]) -> _Links:
     if fault in PARTITIONS:
-        cut = build_shape(fault, range(len(targets)))["cut"]
-        return [(targets[sender], targets[receiver]) for sender, receiver in cut]
+        return list_cut_links(fault, targets)
     pairs = permutations(names, 2)
     if fault == "partition":
         return [

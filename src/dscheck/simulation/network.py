@@ -13,10 +13,11 @@ from math import log
 from random import Random
 from typing import Final, NamedTuple
 
+from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND
 from dscheck.simulation.envelopes import Envelope, build_envelope, is_client
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import explain_message_limit
-from dscheck.simulation.plan import MICROSECOND, MILLISECOND, SECOND, Settings
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Fate, Fault, Message, RunEnded
 
 _MIN_LATENCY: Final = 10 * MICROSECOND

@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from dscheck.common.formatting import format_duration, shorten
+from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND, Trigger
 from dscheck.simulation.envelopes import SETUP_CLIENT, build_envelope, is_client, parse_envelope
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import OutputMeter
 from dscheck.simulation.machines.machine import Chunk, Machine, Turn
 from dscheck.simulation.network import Network, Packet
-from dscheck.simulation.plan import FILE_TRIGGERS, MICROSECOND, MILLISECOND, SECOND, Settings, Trigger
 from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.settings import FILE_TRIGGERS, Settings
 from dscheck.simulation.trace import Failure, Fault, RunEnded
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND

@@ -9,10 +9,10 @@ from typing import Final
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.option_names import format_option
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.recording.accounting import count_outcomes
 from dscheck.simulation.nemesis import Nemesis
 from dscheck.simulation.nodes import Node
-from dscheck.simulation.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import RunEnded
 from dscheck.simulation.world import World
 

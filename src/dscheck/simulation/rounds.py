@@ -10,23 +10,12 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan, get_fault_kind
 from dscheck.simulation.envelopes import Envelope
 from dscheck.simulation.nemesis import Injection, Nemesis
 from dscheck.simulation.nodes import MAX_LOOKAHEAD
-from dscheck.simulation.plan import (
-    CRASHES,
-    MILLISECOND,
-    NODE_FAULTS,
-    SECOND,
-    CallStep,
-    FaultStep,
-    Plan,
-    draw_amount,
-    draw_log_uniform,
-    draw_targets,
-    draw_trigger,
-    get_fault_kind,
-)
+from dscheck.simulation.plan import draw_amount, draw_log_uniform, draw_targets, draw_trigger
+from dscheck.simulation.settings import CRASHES, NODE_FAULTS
 from dscheck.simulation.trace import Message
 from dscheck.simulation.world import World
 

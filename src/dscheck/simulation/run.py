@@ -9,14 +9,15 @@ from itertools import count
 from typing import Any, Final
 
 from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.harness.plan import SECOND, CallStep, Plan, Step, get_fault_kind
 from dscheck.histories.history import NODE_FAILURES, NodeFailure
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.nemesis import VIRTUAL_FAULTS, Injection, Nemesis
-from dscheck.simulation.plan import SECOND, CallStep, Plan, Settings, Step, get_fault_kind
 from dscheck.simulation.recovery import Recovery
 from dscheck.simulation.rounds import Rounds
 from dscheck.simulation.rpc import MalformedReplyError
+from dscheck.simulation.settings import FAULTS, Settings
 from dscheck.simulation.trace import Failure, Limit, Message, RunEnded
 from dscheck.simulation.trace import Run as Run
 from dscheck.simulation.workloads import WorkloadFactory
@@ -37,7 +38,7 @@ def execute(
     Raises DscheckError if the plan does not fit the settings, the program cannot be started, or the workload
     has a bug.
     """
-    plan.validate(settings)
+    plan.validate(settings.node_names, FAULTS)
     with ExitStack() as stack:
         machines = [stack.enter_context(closing(host.create_machine())) for _ in range(settings.nodes)]
         events = EventQueue(is_virtual=host.is_virtual, deadline=deadline)

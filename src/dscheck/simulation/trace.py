@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
+from dscheck.harness.plan import Plan, get_fault_kind
 from dscheck.simulation.machines.machine import Caveats, Chunk
-from dscheck.simulation.plan import Plan, Settings, get_fault_kind
+from dscheck.simulation.settings import Settings
 
 Fate = Literal["delivered", "delayed", "duplicated", "dropped", "partitioned", "down", "pending"]
 """A `duplicated` message is the extra copy. With `down`, the receiver was killed. A `pending` message was

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.clients import Clients
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.events import EventQueue
@@ -12,8 +13,8 @@ from dscheck.simulation.limits import OutputMeter
 from dscheck.simulation.machines.machine import Machine
 from dscheck.simulation.network import Network, Packet
 from dscheck.simulation.nodes import Node, Surroundings
-from dscheck.simulation.plan import MILLISECOND, SECOND, Settings
 from dscheck.simulation.services import SERVICE_NAMES, Services
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.topologies import build_topology
 from dscheck.simulation.trace import RunEnded
 from dscheck.simulation.workloads import WorkloadFactory

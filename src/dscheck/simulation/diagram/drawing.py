@@ -13,6 +13,7 @@ from dscheck.common.html.sequence import read_style, render_arrow_end, render_la
 from dscheck.common.html.svg import element, text, text_width
 from dscheck.common.text import escape_unprintable
 from dscheck.consistency.verification import Verification
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.diagram.events import (
     Event,
     FaultEvent,
@@ -22,8 +23,8 @@ from dscheck.simulation.diagram.events import (
     list_events,
 )
 from dscheck.simulation.diagram.selection import Gap, Row, is_echo, select_rows
-from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, SECOND
 from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.settings import NODE_FAULTS
 from dscheck.simulation.trace import Fate, Run
 
 _CLIENT_LANE: Final = "clients"

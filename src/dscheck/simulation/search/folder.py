@@ -14,10 +14,11 @@ from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import check_writable, create_folder
 from dscheck.common.stored import PLAN, StoredFileError
+from dscheck.harness.plan import Plan
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.plan import Plan, Settings
 from dscheck.simulation.search.result import Simulation, describe_steps
 from dscheck.simulation.search.trial import Setup, Trial, check_process_arguments
+from dscheck.simulation.settings import FAULTS, Settings
 from dscheck.simulation.topologies import TOPOLOGIES
 from dscheck.simulation.trace import Message
 from dscheck.simulation.workloads import WorkloadFactory
@@ -120,7 +121,7 @@ def read_run(folder: Path) -> SavedRun:
     stored = PLAN.read(file, _SHAPE, _FIX)
     try:
         settings, plan = Settings.from_json(stored["settings"]), Plan.from_json(stored["plan"])
-        plan.validate(settings)
+        plan.validate(settings.node_names, FAULTS)
         check_process_arguments(stored["command"], stored["environment"])
         check_process_arguments([stored["workload"]], stored["variables"])
     except DscheckError as error:

@@ -21,7 +21,8 @@ from dscheck.common.options import (
     require_positive,
 )
 from dscheck.common.spelling import suggest
-from dscheck.simulation.plan import FAULTS, MAX_NODES, MILLISECOND, SECOND, Distribution, Settings
+from dscheck.harness.plan import MILLISECOND, SECOND
+from dscheck.simulation.settings import FAULTS, MAX_NODES, Distribution, Settings
 from dscheck.simulation.topologies import TOPOLOGIES
 
 DEFAULTS: Final = Settings()

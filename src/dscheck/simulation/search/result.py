@@ -31,8 +31,8 @@ from dscheck.common.stored import SIMULATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.verification import Verification
+from dscheck.harness.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.machines.machine import Caveats
-from dscheck.simulation.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
 from dscheck.simulation.search.trial import (

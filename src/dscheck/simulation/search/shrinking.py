@@ -11,8 +11,9 @@ from dataclasses import replace
 from typing import Final
 
 from dscheck.common.limits import Budget
-from dscheck.simulation.plan import MILLISECOND, NODE_FAULTS, CallStep, FaultStep, Plan, Step
+from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
 from dscheck.simulation.search.trial import Trial, list_witness_times
+from dscheck.simulation.settings import NODE_FAULTS
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
 

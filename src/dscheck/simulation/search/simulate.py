@@ -19,10 +19,10 @@ from dscheck.common.limits import STOP_REASONS, Budget, LimitReached, Limits, Pr
 from dscheck.common.option_names import format_option
 from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.resources import default_workers
+from dscheck.harness.plan import Plan
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.checking import resolve_levels
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.plan import Distribution, Plan
 from dscheck.simulation.search.cluster import run_on_cluster
 from dscheck.simulation.search.folder import check_new_folder, save_run
 from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
@@ -39,6 +39,7 @@ from dscheck.simulation.search.trial import (
     open_runner,
     require_start,
 )
+from dscheck.simulation.settings import Distribution
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
 

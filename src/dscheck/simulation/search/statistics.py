@@ -13,9 +13,9 @@ import numpy as np
 
 from dscheck.common.account import Exercise
 from dscheck.common.report.tree import Fact
+from dscheck.harness.plan import MILLISECOND
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
-from dscheck.simulation.plan import MILLISECOND
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.workloads import WorkloadFactory

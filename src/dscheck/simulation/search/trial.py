@@ -19,14 +19,15 @@ from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.verification import Verification
+from dscheck.harness.plan import SECOND, Plan
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
-from dscheck.simulation.plan import SECOND, Plan, Settings
 from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory
 

@@ -1,0 +1,26 @@
+"""The shapes of network partitions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from itertools import permutations
+from typing import Final, TypeVar
+
+_Node = TypeVar("_Node")
+
+PARTITIONS: Final[Mapping[str, Callable[[int, int, int], bool]]] = {
+    "partition:leader": lambda source, target, size: 0 in (source, target),
+    "partition:follower": lambda source, target, size: size - 1 in (source, target),
+    "partition:halves": lambda source, target, size: (source < size // 2) != (target < size // 2),
+    "partition:one-way": lambda source, target, size: target == 0,
+    "partition:ring": lambda source, target, size: (
+        abs(source - target) not in {1, size - 1 if size > 3 else 1}
+    ),
+}
+"""For each partition, whether it cuts the link from `source` to `target`. Node 0 is the leader."""
+
+
+def list_cut_links(partition: str, nodes: Sequence[_Node]) -> list[tuple[_Node, _Node]]:
+    """Return the pairs of a sender and a receiver that a partition separates. `nodes[0]` is the leader."""
+    is_cut, links = PARTITIONS[partition], permutations(range(len(nodes)), 2)
+    return [(nodes[source], nodes[target]) for source, target in links if is_cut(source, target, len(nodes))]

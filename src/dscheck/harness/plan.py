@@ -1,0 +1,154 @@
+"""The input of a run as data: a plan of calls and faults. Times are in nanoseconds."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import asdict, dataclass
+from typing import Any, Final, Literal, get_args
+
+from dscheck.common.options import OptionError
+from dscheck.common.stored import Shape, StoredFileError, find_mismatch
+
+MICROSECOND: Final = 10**3
+MILLISECOND: Final = 10**6
+SECOND: Final = 10**9
+MAX_CALLS: Final = 1_000_000
+_MAX_TIME: Final = 7 * 24 * 3600 * SECOND
+
+Trigger = Literal["time", "reply", "message", "write", "rename"]
+
+
+def get_fault_kind(fault: str) -> str:
+    """Return `kill` for `kill:leader`."""
+    return fault.partition(":")[0]
+
+
+@dataclass(frozen=True, slots=True)
+class CallStep:
+    """One `act` of the workload."""
+
+    time: int
+    """Counted from the moment at which all nodes are initialised."""
+    node: str
+    number: int
+    """With the seed, it decides what the call does."""
+
+    def __post_init__(self) -> None:
+        require_time("time", self.time)
+        require_range("number", self.number, 0, MAX_CALLS)
+
+    def to_json(self) -> dict[str, Any]:
+        return asdict(self)
+
+    @classmethod
+    def from_json(cls, data: Any) -> CallStep:
+        require_shape(data, {"time": int, "node": str, "number": int}, "call")
+        return cls(data["time"], data["node"], data["number"])
+
+
+@dataclass(frozen=True, slots=True)
+class FaultStep:
+    """A fault, and its healing after `duration`."""
+
+    time: int
+    fault: str
+    duration: int
+    nodes: tuple[str, ...]
+    """The targets, or one side of a partition. A variant has all nodes, in the order that breaks ties."""
+    trigger: Trigger = "time"
+    """It may wait for its first node's reply to a client, other message, change of a file, or rename."""
+    amount: int = 0
+    """The offset of `clock`, or the percentage of messages that `drop`, `delay` or `duplicate` affects."""
+    trigger_count: int = 1
+    """How many of the trigger's events it waits for."""
+
+    def __post_init__(self) -> None:
+        require_time("time", self.time)
+        require_time("duration", self.duration)
+        require_range("trigger_count", self.trigger_count, 1, MAX_CALLS)
+        require_range("amount", self.amount, *((-_MAX_TIME, _MAX_TIME) if self.kind == "clock" else (0, 100)))
+        if not self.nodes or len(set(self.nodes)) < len(self.nodes):
+            raise OptionError(f"nodes={self.nodes!r:.80}: name at least one node, and none twice")
+
+    @property
+    def kind(self) -> str:
+        return get_fault_kind(self.fault)
+
+    def to_json(self) -> dict[str, Any]:
+        return {**asdict(self), "nodes": list(self.nodes)}
+
+    @classmethod
+    def from_json(cls, data: Any) -> FaultStep:
+        data = {"trigger_count": 1, **data}
+        require_shape(data, _FAULT_SHAPE, "fault")
+        return cls(**{name: data[name] for name in _FAULT_SHAPE} | {"nodes": tuple(data["nodes"])})
+
+
+Step = CallStep | FaultStep
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """With the settings, it decides a run. Any subset of its steps is a plan too."""
+
+    seed: int
+    steps: tuple[Step, ...]
+    rounds: Literal["slow", "fast"] | None = None
+    """The rounds of faults that the run draws itself. `Run.plan` has them as steps, so this is not stored."""
+
+    def to_json(self) -> dict[str, Any]:
+        return {"seed": self.seed, "steps": [step.to_json() for step in self.steps]}
+
+    @classmethod
+    def from_json(cls, data: Any) -> Plan:
+        """Raises StoredFileError with the problem; the caller adds the name of the file."""
+        require_shape(data, {"seed": int, "steps": [dict]}, "plan")
+        steps: list[Step] = []
+        for index, step in enumerate(data["steps"]):
+            try:
+                steps.append(FaultStep.from_json(step) if "fault" in step else CallStep.from_json(step))
+            except (OptionError, StoredFileError) as error:
+                raise StoredFileError(f"plan.steps[{index}]: {error}") from None
+        return cls(data["seed"], tuple(steps))
+
+    def validate(self, names: Collection[str], faults: Collection[str]) -> None:
+        """Raise StoredFileError if a step names an unknown node or fault, or two calls have one number."""
+        numbers = set()
+        for index, step in enumerate(self.steps):
+            nodes = {step.node} if isinstance(step, CallStep) else set(step.nodes)
+            if unknown := nodes.difference(names):
+                raise StoredFileError(f"plan.steps[{index}]: there is no node {min(unknown)!r:.80}")
+            if isinstance(step, CallStep):
+                if step.number in numbers:
+                    raise StoredFileError(f"plan.steps[{index}]: another call has the number {step.number}")
+                numbers.add(step.number)
+            elif step.fault not in faults:
+                raise StoredFileError(f"plan.steps[{index}]: there is no fault {step.fault!r:.80}")
+
+
+_FAULT_SHAPE: Final[Shape] = {
+    "time": int,
+    "fault": str,
+    "duration": int,
+    "nodes": [str],
+    "trigger": set(get_args(Trigger)),
+    "amount": int,
+    "trigger_count": int,
+}
+
+
+def require_shape(data: object, shape: Shape, name: str) -> None:
+    if problem := find_mismatch(data, shape, name):
+        raise StoredFileError(problem)
+
+
+def require_range(name: str, value: int, least: int, most: int) -> None:
+    if type(value) is not int or not least <= value <= most:
+        raise OptionError(f"{name}={value!r:.80}: write an integer from {least:,} to {most:,}")
+
+
+def require_time(name: str, value: int, least: int = 0) -> None:
+    if not least <= value <= _MAX_TIME:
+        raise OptionError(
+            f"{name} is {value!r:.80} ns: write a time from {least // MILLISECOND} ms to 7 days"
+        )

@@ -1,0 +1,129 @@
+"""The settings of a simulation, and the faults that it has. Times are in nanoseconds."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, fields
+from typing import Any, Final, Literal
+
+from dscheck.common.options import OptionError, require_choice
+from dscheck.common.spelling import suggest
+from dscheck.common.stored import Shape, StoredFileError
+from dscheck.harness.partitions import PARTITIONS
+from dscheck.harness.plan import (
+    MAX_CALLS,
+    MILLISECOND,
+    SECOND,
+    get_fault_kind,
+    require_range,
+    require_shape,
+    require_time,
+)
+
+MAX_NODES: Final = 100
+
+NETWORK_FAULTS: Final = ("partition", "drop", "delay", "duplicate")
+CRASHES: Final = ("kill", "power")
+NODE_FAULTS: Final = ("pause", "clock", *CRASHES)
+FAULT_KINDS: Final = (*NETWORK_FAULTS, *NODE_FAULTS)
+FAULTS: Final = (
+    *FAULT_KINDS,
+    *PARTITIONS,
+    *(f"{kind}:{target}" for kind in NODE_FAULTS for target in ("leader", "all")),
+)
+"""The names of all faults. In `Settings.faults`, a kind includes its variants."""
+
+Distribution = Literal["constant", "uniform", "exponential"]
+FILE_TRIGGERS: Final = ("write", "rename")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Settings:
+    """What all runs of a simulation share. Invalid values raise OptionError."""
+
+    nodes: int = 3
+    duration: int = 10 * SECOND
+    rate: float = 10.0
+    """Calls per second, over all nodes."""
+    faults: tuple[str, ...] = ()
+    latency: int | None = None
+    """The mean latency of messages between nodes and services. By default each run draws its own."""
+    latency_distribution: Distribution | None = None
+    """By default, a given latency is constant; a drawn one varies, but each link keeps its order."""
+    topology: str = "grid"
+    reply_timeout: int = 5 * SECOND
+    init_timeout: int = 10 * SECOND
+    recovery_timeout: int = 30 * SECOND
+    settle: int = 10 * SECOND
+    """The pause before the final reads, if the workload needs one."""
+    max_messages: int | None = None
+    max_output: int | None = None
+    """The bytes that all nodes together may write to their standard output and error."""
+
+    def __post_init__(self) -> None:
+        require_range("nodes", self.nodes, 1, MAX_NODES)
+        for name in ("duration", "reply_timeout", "init_timeout", "recovery_timeout"):
+            require_time(name, getattr(self, name), MILLISECOND)
+        require_time("settle", self.settle)
+        require_time("latency", self.latency or 0)
+        if not 0 < self.rate <= MAX_CALLS * SECOND / self.duration:
+            raise OptionError(f"rate={self.rate!r}: write a number above 0, for at most {MAX_CALLS:,} calls")
+        for name in ("max_messages", "max_output"):
+            if (limit := getattr(self, name)) is not None:
+                require_range(name, limit, 1, 10**12)
+        if self.latency_distribution is not None:
+            require_choice("latency_distribution", self.latency_distribution, Distribution)
+        for fault in self.faults:
+            if fault not in FAULTS:
+                raise OptionError(f"there is no fault {fault!r:.80}. {suggest(fault, FAULTS)}")
+            if self.nodes < (needed := count_needed_nodes(fault)):
+                raise OptionError(f"{fault} affects messages between nodes, so use at least {needed} nodes")
+
+    @property
+    def node_names(self) -> tuple[str, ...]:
+        return tuple(f"n{index}" for index in range(self.nodes))
+
+    @property
+    def calls(self) -> int:
+        """The number of calls in a drawn plan."""
+        return max(1, round(self.rate * self.duration / SECOND))
+
+    @property
+    def message_limit(self) -> int:
+        """By default, there is room on each link for 20 messages a call and 100 a second."""
+        per_link = 20 * self.calls + 100 * (self.duration + self.settle) // SECOND
+        return self.max_messages or min(20_000 + self.nodes**2 * per_link, 2_000_000 + 20 * self.calls)
+
+    @property
+    def output_limit(self) -> int:
+        return self.max_output or min(2**26 + 1024 * self.message_limit, 2**30)
+
+    def to_json(self) -> dict[str, Any]:
+        return {**asdict(self), "faults": list(self.faults)}
+
+    @classmethod
+    def from_json(cls, data: Any) -> Settings:
+        """Raises StoredFileError with the problem; the caller adds the name of the file."""
+        require_shape(data, _SETTINGS_SHAPE, "settings")
+        values = {field.name: data[field.name] for field in fields(cls)}
+        try:
+            return cls(**values | {"faults": tuple(data["faults"])})
+        except OptionError as error:
+            raise StoredFileError(f"settings: {error}") from None
+
+
+_SETTINGS_SHAPE: Final[Shape] = {
+    **dict.fromkeys(
+        ("nodes", "duration", "reply_timeout", "init_timeout", "recovery_timeout", "settle"), int
+    ),
+    **dict.fromkeys(("latency", "max_messages", "max_output"), (int, None)),
+    "rate": float,
+    "faults": [str],
+    "latency_distribution": (str, None),
+    "topology": str,
+}
+
+
+def count_needed_nodes(fault: str) -> int:
+    if fault == "partition:ring":
+        return 3
+    return 2 if get_fault_kind(fault) in NETWORK_FAULTS else 1
