@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from itertools import count
@@ -76,6 +76,8 @@ class Run:
     """The time limit for a server to start or restart, in seconds; 60 by default."""
     recovery_timeout: float | None = None
     """The time limit for the system to work again after a fault, in seconds; 30 by default."""
+    server_settings: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
+    """Settings of the servers that dscheck starts, by their own names, such as `{"fsync": "off"}`."""
 
     @aliases.keywords({"told": "report"})
     def record(
@@ -96,6 +98,8 @@ class Run:
         """
         self._validate()
         nodes = self.nodes or self.database.sizes.start
+        # only if there are any, because a user's `started` may not take them
+        settings: dict[str, Any] = {"settings": self.server_settings} if self.server_settings else {}
         syncs = any(fault.startswith(SLOW_DISK) for fault in self._built_in_faults)
         with (
             limit_starts(self.start_timeout),
@@ -110,6 +114,7 @@ class Run:
                 has_disk=POWER in self.faults,
                 syncs=syncs,
                 program=self.program,
+                **settings,
             ) as database,
         ):
             self._check_faults(database)

@@ -13,6 +13,7 @@ import click
 
 from dscheck.cli.options.common import parse_seconds, strictness_options
 from dscheck.cli.options.sections import SectionedCommand, option, stack
+from dscheck.cli.options.server_settings import parse_server_settings
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import write_text
 from dscheck.cli.output.formats import VERIFICATION_JUNIT, Output, Outputs, render_json
@@ -63,6 +64,14 @@ _OPTIONS: Final = (
         "--program",
         metavar="PATH",
         help="The server's executable, or its folder.  [default: the one on the PATH]",
+    ),
+    _system_option(
+        "--setting",
+        "server_settings",
+        metavar="NAME=VALUE",
+        multiple=True,
+        callback=parse_server_settings,
+        help="A setting of the servers that dscheck starts, such as fsync=off; repeatable.",
     ),
     _system_option(
         "--endpoint",

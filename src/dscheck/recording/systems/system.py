@@ -180,6 +180,7 @@ class System(ABC, metaclass=aliases.Overridable):
         has_disk: bool = False,
         syncs: bool = False,
         program: str | Path | None = None,
+        settings: Mapping[str, str] | None = None,
     ) -> Iterator[Self]:
         """Start the system in a temporary folder, yield it when it is ready, and stop it after the block.
 
@@ -191,10 +192,13 @@ class System(ABC, metaclass=aliases.Overridable):
             has_disk: Put the data on a disk that can lose power. This implies `syncs`.
             syncs: Make the servers sync to disk.
             program: The server's executable or its folder; by default the one on the PATH.
+            settings: Settings of the servers, by their own names.
 
         Raises:
             DscheckError: If the system does not start, or its version is too old.
         """
+        if settings:
+            raise DscheckError(f"{cls.name} takes no settings")
         if program and (url or cls.server_program is None):
             reason = "a URL names a running server" if url else f"{cls.name} has no server program to choose"
             raise DscheckError(f"cannot run the program {program}: {reason}")
