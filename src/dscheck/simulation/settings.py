@@ -20,6 +20,7 @@ from dscheck.harness.plan import (
 )
 
 MAX_NODES: Final = 100
+REVISION: Final = 2
 
 NETWORK_FAULTS: Final = ("partition", "drop", "delay", "duplicate")
 CRASHES: Final = ("kill", "power")
@@ -58,9 +59,15 @@ class Settings:
     max_messages: int | None = None
     max_output: int | None = None
     """The bytes that all nodes together may write to their standard output and error."""
+    revision: int = REVISION
+    """The rules by which a plan is executed. A saved plan keeps its own, so that it repeats exactly.
+
+    Revision 1 is that of release 0.3.0, whose files lack this field.
+    """
 
     def __post_init__(self) -> None:
         require_range("nodes", self.nodes, 1, MAX_NODES)
+        require_range("revision", self.revision, 1, REVISION)
         for name in ("duration", "reply_timeout", "init_timeout", "recovery_timeout"):
             require_time(name, getattr(self, name), MILLISECOND)
         require_time("settle", self.settle)
@@ -104,7 +111,9 @@ class Settings:
     def from_json(cls, data: Any) -> Settings:
         """Raises StoredFileError with the problem; the caller adds the name of the file."""
         require_shape(data, _SETTINGS_SHAPE, "settings")
-        values = {field.name: data[field.name] for field in fields(cls)}
+        values = {"revision": 1} | {
+            field.name: data[field.name] for field in fields(cls) if field.name in data
+        }
         try:
             return cls(**values | {"faults": tuple(data["faults"])})
         except OptionError as error:
@@ -120,6 +129,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "faults": [str],
     "latency_distribution": (str, None),
     "topology": str,
+    "revision?": int,
 }
 
 
