@@ -1,18 +1,20 @@
 """The clients of a simulated run. They perform a workload's steps, and record the history.
 
 A step runs as a coroutine that is suspended while it waits for a reply. As in Maelstrom, a client uses one
-node and has at most one pending request. After an indeterminate call, a new client takes its place.
+node and has at most one pending request. After an indeterminate call, a new client takes its place. A step
+that finds all clients busy waits for one, and is skipped if that takes too long.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
+from math import ceil, inf
 from random import Random
-from typing import Any, Final, NoReturn
+from typing import Any, Final, NamedTuple, NoReturn
 
 from dscheck.histories.capture import recorder as capture
 from dscheck.recording.accounting import count_outcomes
@@ -23,7 +25,10 @@ from dscheck.simulation.recorder import SimulatedRecorder
 from dscheck.simulation.rpc import TIMEOUT, Body, NodeSession, Reply, RpcError, quote
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
+SKIPPED: Final = "call (skipped: no client was idle)"
+"""The description of a step that never started."""
 _DEFAULT_TIMEOUT: Final = 5 * 10**9
+_MAX_QUEUE_TIME: Final = 10**9
 _VALUES_PER_STEP: Final = 10
 _FIRST_FINAL_STEP: Final = 10**7
 """Final reads are numbered from here, above the steps of any plan."""
@@ -59,6 +64,44 @@ class _Step:
     is_final: bool
 
 
+class _QueuedStep(NamedTuple):
+    time: int
+    number: int
+    node: str
+
+
+class _StepQueue:
+    """Limits the steps in progress, in all and on each node. The others wait in the order of their times."""
+
+    def __init__(self, nodes: Sequence[str], concurrency: int | None) -> None:
+        self._limit = concurrency or inf
+        self._node_limit = ceil(concurrency / len(nodes)) if concurrency else inf
+        self._running = dict.fromkeys(nodes, 0)
+        self._queues = {node: deque[_QueuedStep]() for node in nodes}
+
+    def add(self, step: _QueuedStep) -> None:
+        self._queues[step.node].append(step)
+
+    def take(self, now: int) -> _QueuedStep | None:
+        """Return the next step that may start. It counts as in progress until `release`."""
+        while sum(self._running.values()) < self._limit:
+            first_steps = [
+                queue[0]
+                for node, queue in self._queues.items()
+                if queue and self._running[node] < self._node_limit
+            ]
+            if not first_steps:
+                break
+            step = self._queues[min(first_steps).node].popleft()
+            if now - step.time <= _MAX_QUEUE_TIME:
+                self._running[step.node] += 1
+                return step
+        return None
+
+    def release(self, node: str) -> None:
+        self._running[node] -= 1
+
+
 class Clients:
     """All clients of one run, named c1, c2, and so on. Call `close` before taking the history.
 
@@ -73,6 +116,7 @@ class Clients:
         send: sends a body from a client to a node.
         schedule: calls a function at a simulated time.
         timeout: how long a client waits for a reply.
+        concurrency: the most steps in progress, not counting final reads. None means no limit.
     """
 
     def __init__(
@@ -84,6 +128,7 @@ class Clients:
         send: Callable[[str, str, Body], object],
         schedule: Callable[[int, Callable[[], None]], object],
         timeout: int = _DEFAULT_TIMEOUT,
+        concurrency: int | None = None,
     ) -> None:
         self._nodes, self._seed, self._timeout = node_names, seed, timeout
         self._now, self._send, self._schedule = now, send, schedule
@@ -101,6 +146,7 @@ class Clients:
         """The requests of each step, by its number."""
         self._client_numbers, self._final_numbers = count(1), count(_FIRST_FINAL_STEP)
         self._last_number = 0
+        self._queue = _StepQueue(node_names, concurrency)
         self._idle_clients: dict[str, list[_ClientState]] = {node: [] for node in node_names}
         self._final_memories: dict[str, dict[Any, Any]] = {node: {} for node in node_names}
         self._coroutines: list[Coroutine] = []
@@ -136,11 +182,10 @@ class Clients:
         self._final_memories = {node: {} for node in self._nodes}
 
     def start_step(self, node: str, number: int) -> None:
-        """Start one `act`. Its random choices, keys and unique values depend only on the seed and number."""
-        idle = self._idle_clients[node]
-        client = idle.pop(0) if idle else self._create_client(node, {})
-        self._last_number = number
-        self._start(_Step(client, self._acquire_coroutine(), number, is_final=False))
+        """Start one `act` once a client is idle. Its random choices depend only on the seed and number."""
+        self.descriptions[number] = SKIPPED
+        self._queue.add(_QueuedStep(self._now(), number, node))
+        self._start_queued_steps()
 
     def start_final_read(self, node: str) -> None:
         """Start one attempt at `finish`, with a new client that has the memory of the previous attempt."""
@@ -162,6 +207,14 @@ class Clients:
         while self._coroutines:
             self._coroutines.pop().close()
 
+    def _start_queued_steps(self) -> None:
+        while step := self._queue.take(self._now()):
+            idle = self._idle_clients[step.node]
+            client = idle.pop(0) if idle else self._create_client(step.node, {})
+            self._last_number = step.number
+            self.descriptions.pop(step.number, None)
+            self._start(_Step(client, self._acquire_coroutine(), step.number, is_final=False))
+
     def _create_client(self, node: str, memory: dict[Any, Any]) -> _ClientState:
         name = f"c{next(self._client_numbers)}"
         processes = capture.Client(name)
@@ -181,6 +234,7 @@ class Clients:
     def _resume(self, step: _Step, outcome: Reply | RpcError) -> None:
         self._switch_to(step)
         self._handle_request(step, step.coroutine.resume(outcome))
+        self._start_queued_steps()
 
     def _time_out(self, client: str, msg_id: int) -> None:
         if step := self._waiting.pop((client, msg_id), None):
@@ -197,6 +251,8 @@ class Clients:
         """Send the request at which a step was suspended. None means that the step has ended."""
         if request is None:
             self._idle_coroutines.append(step.coroutine)
+            if not step.is_final:
+                self._queue.release(step.client.node)
             return
         if not step.is_final:
             earlier = self.descriptions.get(step.number)

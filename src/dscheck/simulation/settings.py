@@ -45,6 +45,8 @@ class Settings:
     duration: int = 10 * SECOND
     rate: float = 10.0
     """Calls per second, over all nodes."""
+    concurrency: int | None = None
+    """The most calls in progress, spread evenly over the nodes. None means no limit."""
     faults: tuple[str, ...] = ()
     latency: int | None = None
     """The mean latency of messages between nodes and services. By default each run draws its own."""
@@ -74,7 +76,7 @@ class Settings:
         require_time("latency", self.latency or 0)
         if not 0 < self.rate <= MAX_CALLS * SECOND / self.duration:
             raise OptionError(f"rate={self.rate!r}: write a number above 0, for at most {MAX_CALLS:,} calls")
-        for name in ("max_messages", "max_output"):
+        for name in ("concurrency", "max_messages", "max_output"):
             if (limit := getattr(self, name)) is not None:
                 require_range(name, limit, 1, 10**12)
         if self.latency_distribution is not None:
@@ -129,6 +131,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "faults": [str],
     "latency_distribution": (str, None),
     "topology": str,
+    "concurrency?": (int, None),
     "revision?": int,
 }
 

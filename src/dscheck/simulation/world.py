@@ -51,6 +51,7 @@ class World:
             send=self.network.post,
             schedule=events.schedule,
             timeout=settings.reply_timeout,
+            concurrency=settings.concurrency,
         )
 
     def wait_for_setup(self, timeout: int) -> None:

@@ -63,6 +63,7 @@ class _SimulateCommand(SectionedCommand):
     latency={"type": _parse_milliseconds},
     topology={"no_effect": [{"workload": tuple(name for name in WORKLOADS if name != "broadcast")}]},
     rate={"type": float, "show_default": True},
+    concurrency={"show_default": True},
     faults={"show_default": False},
 )
 @option(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Annotated, Final, get_args
@@ -60,7 +61,10 @@ _TOPOLOGY: Final = Option(
 _SECONDS: Final = Option(
     "Runs", "duration", "Simulated time of a run, before its recovery.", flags=("--for",)
 )
-_RATE: Final = Option("Runs", "text", "Total calls per simulated second.", metavar="N")
+_RATE: Final = Option("Runs", "text", "Total calls per simulated second, if clients are idle.", metavar="N")
+_CONCURRENCY: Final = Option(
+    "Runs", "text", "Number of clients, such as 6, or 2n for two on each node.", metavar="N"
+)
 _SETTLE: Final = Option("Runs", "duration", "Simulated time for replicas to converge before the final reads.")
 _RUNS: Final = Option(
     "Runs", "integer", f"Number of runs.  [default: {DEFAULT_RUNS}; fewer in real time; no limit with --time]"
@@ -105,6 +109,7 @@ class SimulationRequest:
     topology: Annotated[str, _TOPOLOGY] = DEFAULTS.topology
     seconds: Annotated[float, _SECONDS] = DEFAULTS.duration / SECOND
     rate: Annotated[float, _RATE] = DEFAULTS.rate
+    concurrency: Annotated[int | str, _CONCURRENCY] = "10n"
     settle: Annotated[float, _SETTLE] = DEFAULTS.settle / SECOND
     runs: Annotated[int | None, _RUNS] = None
     seed: Annotated[int, _SEED] = 0
@@ -139,10 +144,20 @@ class SimulationRequest:
             Settings,
             vars(self),
             faults=tuple(sorted(set(self.faults))),
+            concurrency=self._count_clients(),
             duration=self._to_nanoseconds("seconds"),
             latency=None if self.latency is None else self._to_nanoseconds("latency", MILLISECOND),
             **{name: self._to_nanoseconds(name) for name in timeouts},
         )
+
+    def _count_clients(self) -> int:
+        found = re.fullmatch(r"([1-9][0-9]{0,8})(n?)", str(self.concurrency))
+        if found is None:
+            raise OptionError(
+                f"concurrency={self.concurrency!r:.80}: write a number of clients above 0, "
+                "such as 6, or 2n for two on each node"
+            )
+        return int(found[1]) * self.nodes if found[2] else int(found[1])
 
     def _to_nanoseconds(self, name: str, unit: int = SECOND) -> int:
         value = getattr(self, name)

@@ -188,8 +188,8 @@ class Simulation(Outcome):
     def _list_facts(self) -> Iterator[Fact]:
         yield from self._list_faults()
         yield from (Fact(title, text, "note") for title, text in self.account.rows())
-        yield from self.statistics.list_facts()
         settings = self._setup.settings
+        yield from self.statistics.list_facts(settings)
         limits = (
             f"{plural(settings.message_limit, 'message')}, {format_size(settings.output_limit)} of output"
         )

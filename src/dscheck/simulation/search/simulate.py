@@ -60,6 +60,7 @@ def simulate(
     topology: str = SimulationRequest.topology,
     seconds: float = SimulationRequest.seconds,
     rate: float = SimulationRequest.rate,
+    concurrency: int | str = SimulationRequest.concurrency,
     settle: float = SimulationRequest.settle,
     runs: int | None = None,
     seed: int = 0,
@@ -92,6 +93,7 @@ def simulate(
         faults: the faults from which each run draws its mix.
         latency: the mean latency between nodes, in milliseconds. By default each run draws its own.
         seconds: the simulated time of a run, before its recovery phase.
+        concurrency: the number of clients, such as 6, or "2n" for two on each node.
         runs: the number of runs. Default: as many as fit into `time`, or else 100; fewer in real time.
         seed: the number of the first run. A run's number is its seed.
         time: the limit on real time, including shrinking.

@@ -12,12 +12,15 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Exercise
+from dscheck.common.option_names import format_option
 from dscheck.common.report.tree import Fact
-from dscheck.harness.plan import MILLISECOND
+from dscheck.harness.plan import MILLISECOND, CallStep
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
+from dscheck.simulation.clients import SKIPPED
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.services import SERVICE_NAMES
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import WorkloadFactory
 
 _QUANTILES: Final = {"median": 0.5, "p95": 0.95, "p99": 0.99, "max": 1.0}
@@ -27,6 +30,9 @@ _QUANTILES: Final = {"median": 0.5, "p95": 0.95, "p99": 0.99, "max": 1.0}
 class Statistics:
     operations: int = 0
     """All calls, including the final reads."""
+    planned_calls: int = 0
+    skipped_calls: int = 0
+    """The planned calls that found no idle client."""
     outcomes: defaultdict[str, Counter[str]] = field(default_factory=lambda: defaultdict(Counter))
     """For each function, how many calls were `ok`, `failed` and `unknown`."""
     mismatches: int = 0
@@ -45,6 +51,8 @@ class Statistics:
     def measure(cls, trial: Trial, workload: WorkloadFactory) -> Statistics:
         run, counts = trial.run, cls()
         counts.outcomes.update({name: Counter(parts) for name, parts in run.outcomes.items()})
+        counts.planned_calls = sum(isinstance(step, CallStep) for step in run.plan.steps)
+        counts.skipped_calls = sum(text.endswith(SKIPPED) for text in run.step_descriptions)
         for fault in run.faults:
             for name in {fault.name, fault.kind}.intersection(run.settings.faults) or {fault.kind}:
                 counts.injected[name] += 1
@@ -70,6 +78,8 @@ class Statistics:
 
     def update(self, other: Statistics) -> None:
         self.operations += other.operations
+        self.planned_calls += other.planned_calls
+        self.skipped_calls += other.skipped_calls
         self.mismatches += other.mismatches
         for name, parts in other.outcomes.items():
             self.outcomes[name].update(parts)
@@ -86,7 +96,14 @@ class Statistics:
         for name, count in sorted(self.injected.items()):
             yield Exercise(f"{name} fault", count, {"struck": self.struck[name]})
 
-    def list_facts(self) -> Iterator[Fact]:
+    def list_facts(self, settings: Settings) -> Iterator[Fact]:
+        if self.skipped_calls:
+            text = (
+                f"not reached: {self.skipped_calls:,} of {self.planned_calls:,} planned calls were skipped, "
+                f"because their node's clients were busy ({format_option('concurrency')} is "
+                f"{settings.concurrency}; Maelstrom's default is {settings.nodes})"
+            )
+            yield Fact("rate", text, "note")
         if self.operations:
             counts = {"in all": self.messages["all"], "between servers": self.messages["servers"]}
             parts = (f"{n:,} {name}, {n / self.operations:.2f} per operation" for name, n in counts.items())
@@ -103,6 +120,7 @@ class Statistics:
         }
         return {
             "operations": self.operations,
+            "skipped_calls": self.skipped_calls,
             "messages": messages,
             "reply_latency_ms": _find_quantiles(self.reply_latencies),
             "stable_latency_ms": _find_quantiles(self.stable_latencies),
