@@ -33,7 +33,7 @@ from dscheck.consistency.reports.evidence import format_evidence
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.building import Builder
 from dscheck.histories.errors import shorten_words
-from dscheck.histories.history import History, NodeFailure
+from dscheck.histories.history import Finding, History, NodeFailure
 from dscheck.histories.sources.files import describe_progress
 
 CRASH_FREE: Final = "crash-free"
@@ -86,12 +86,15 @@ class Verification(Outcome):
     """The guesses, omissions and counts of the run. By default it is derived from the history."""
 
     def __post_init__(self) -> None:
-        """Add any node failures, complete the account, and turn "holds" into undecided if it has doubts."""
+        """Add the run's findings, complete the account, and turn "holds" into undecided if it has doubts."""
+        found = list(map(_report_finding, self.history.metadata.findings))
         if failures := self.history.metadata.node_failures:
-            results = [result for result in self.level_results if result.level != CRASH_FREE]
-            object.__setattr__(self, "level_results", (*results, report_node_failures(failures)))
+            found.append(report_node_failures(failures))
+        for violated in found:
+            results = [result for result in self.level_results if result.level != violated.level]
+            object.__setattr__(self, "level_results", (*results, violated))
             for name in ("requested_levels", "weakest_violated"):
-                object.__setattr__(self, name, tuple(dict.fromkeys((*getattr(self, name), CRASH_FREE))))
+                object.__setattr__(self, name, tuple(dict.fromkeys((*getattr(self, name), violated.level))))
         if not self.account.exercised and not self.abort_reason:
             derived = build_account(self.history, Decisions(datatype=self.datatype)) + self.account
             object.__setattr__(self, "account", derived)
@@ -308,6 +311,17 @@ def _encode_json(value: Any) -> Any:
     if isinstance(value, tuple):
         return [_encode_json(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value
+
+
+def _report_finding(finding: Finding) -> LevelResult:
+    witness = Witness(operations=(), sentence=finding.sentence)
+    return LevelResult(
+        level=finding.level,
+        verdict=Verdict.VIOLATED,
+        covered="the run ended at the first finding",
+        algorithm="checks by the clients during the run",
+        anomalies=(Anomaly(name=finding.level, everyday="finding", witness=witness),),
+    )
 
 
 def report_node_failures(failures: Sequence[NodeFailure]) -> LevelResult:

@@ -18,6 +18,9 @@ from dscheck.histories.values import NIL, Codes, Values
 NODE_FAILURES: Final = "node_failures"
 """The hint that lists each `NodeFailure` of a recorded run."""
 
+FINDINGS: Final = "findings"
+"""The hint that lists each `Finding` of a recorded run."""
+
 NOT_VERSIONED: Final = "not read as a versioned-kv"
 """The start of the warning that says why the table of a store has no `History.versioned`."""
 
@@ -28,6 +31,14 @@ class NodeFailure(NamedTuple):
     sentence: str
     log: str
     """The end of its log."""
+
+
+class Finding(NamedTuple):
+    """A fault that a client of a recorded run observed, but that no result of an operation can express."""
+
+    level: str
+    """The name of what it violates."""
+    sentence: str
 
 
 class Metadata(NamedTuple):
@@ -51,6 +62,7 @@ class Metadata(NamedTuple):
     has_whole_final_polls: bool = False
     """Whether each process with marked polls reads the log from its beginning."""
     node_failures: tuple[NodeFailure, ...] = ()
+    findings: tuple[Finding, ...] = ()
 
     @classmethod
     def from_hints(cls, hints: Mapping[str, Any]) -> Metadata:
@@ -66,6 +78,7 @@ class Metadata(NamedTuple):
             suspected_time_unit=hints.get("looks_like"),
             has_whole_final_polls=bool(hints.get("whole_final_polls")),
             node_failures=tuple(map(NodeFailure._make, hints.get(NODE_FAILURES, ()))),
+            findings=tuple(map(Finding._make, hints.get(FINDINGS, ()))),
         )
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dscheck.histories.formats.encoding import to_json
-from dscheck.histories.history import NODE_FAILURES, History
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, History
 from dscheck.specifications.catalogue import DETECTION_ORDER, SPECIFICATIONS, canonical
 
 _DESCRIPTIONS: Final = {
@@ -18,6 +18,7 @@ _DESCRIPTIONS: Final = {
     "whole_final_polls": "the declaration that the final polls are complete",
     "values_as_arguments": "the choice whether a value is an argument or a result",
     NODE_FAILURES: "the finding that a node failed",
+    FINDINGS: "the findings of the run's clients",
     **dict.fromkeys(("container", "items", "missing"), "the description of the watched container"),
     **dict.fromkeys(
         (
@@ -34,7 +35,7 @@ _DESCRIPTIONS: Final = {
         "the data type and its options",
     ),
 }
-_FLAGS: Final = ("partial", "incomplete", "whole_final_polls", "negative_balances", NODE_FAILURES)
+_FLAGS: Final = ("partial", "incomplete", "whole_final_polls", "negative_balances", NODE_FAILURES, FINDINGS)
 """Hints whose false or empty value means the same as their absence."""
 _SHOWN_BY_STEPS: Final = ("list-append", "rw-register", "multi-register", "set", "mixed-objects")
 _SHOWN_BY_VALUES: Final = {"cas-register": "register", "set": "counter", "lock": "mutex"}

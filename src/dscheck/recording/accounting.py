@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.files import atomic_write
-from dscheck.histories.history import NODE_FAILURES, NodeFailure
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
 from dscheck.recording.faults import suggest_remedy
 from dscheck.recording.workloads.workload import Progress, allocate_shared
 
@@ -58,6 +58,7 @@ class Evidence:
     interruption: Doubt | None = None
     """Why the faults ended early, unless a node failed."""
     failures: list[NodeFailure] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
     silent_nodes: list[int] = field(default_factory=list)
     """The nodes that did not respond at the end."""
     lacks_leader: bool = False
@@ -103,7 +104,7 @@ class Evidence:
     def _find_recovery_doubts(self, redact: Callable[[str], str]) -> Iterator[Doubt]:
         if self.interruption:
             yield self.interruption
-        if self.failures:  # a failed node is a finding, and explains the symptoms below
+        if self.failures or self.findings:  # they explain the symptoms below
             return
         for node in self.silent_nodes:
             yield Doubt(f"node {node + 1} did not respond at the end of the run", WAIT_LONGER)
@@ -173,8 +174,10 @@ def build_initial_header(header: Mapping[str, Any]) -> dict[str, Any]:
     return {**header, "hints": hints, _PADDING: " " * _RESERVED_BYTES}
 
 
-def store_account(account: Account, history: Path, failures: Sequence[NodeFailure] = ()) -> None:
-    """Write the account and the failed nodes into the header of a closed history, in place if it fits."""
+def store_account(
+    account: Account, history: Path, failures: Sequence[NodeFailure] = (), findings: Sequence[Finding] = ()
+) -> None:
+    """Write the account and the findings into the header of a closed history, in place if it fits."""
     with history.open("r+b") as file:
         old_header = file.readline()
         header = json.loads(old_header)
@@ -182,6 +185,8 @@ def store_account(account: Account, history: Path, failures: Sequence[NodeFailur
         header["hints"]["account"] = account.to_json()
         if failures:
             header["hints"][NODE_FAILURES] = failures
+        if findings:
+            header["hints"][FINDINGS] = findings
         new_header = json.dumps(header).encode()
         if len(new_header) < len(old_header):
             file.seek(0)

@@ -16,6 +16,7 @@ from typing import Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.user_frames import frames_of, last_user_frame
 from dscheck.recording.processes import TERMINATION_SIGNALS
+from dscheck.recording.systems.findings import FindingError
 
 ClientLoop = Callable[[int, Event], None]
 """Runs the client with the given number until the event is set."""
@@ -59,8 +60,8 @@ class ClientProcesses:
     def __init__(self, client_loop: ClientLoop, process_count: int) -> None:
         self._client_loop, self._process_count = client_loop, process_count
         self._pipes: dict[BaseProcess, Connection] = {}
-        """The parent sends a stop request; the worker replies with an error message or None."""
-        self._replies: dict[BaseProcess, str | None] = {}
+        """The parent sends a stop request; the worker replies with an error or None."""
+        self._replies: dict[BaseProcess, DscheckError | None] = {}
 
     def start(self, numbers: Sequence[int]) -> None:
         """Fork the workers and start these clients. Raises DscheckError if a process cannot be started."""
@@ -88,7 +89,7 @@ class ClientProcesses:
         threads.start(numbers)
         while os.getppid() == parent:
             if (pipe.poll(_POLL_SECONDS) and threads.stop(_POLL_SECONDS)) or threads.failure:
-                pipe.send(threads.failure and format_error(threads.failure))
+                pipe.send(threads.failure and _make_portable(threads.failure))
                 break
         threads.stop(_GRACE_SECONDS)
 
@@ -96,7 +97,7 @@ class ClientProcesses:
     def failure(self) -> DscheckError | None:
         """The first error that a worker reported."""
         self._receive_replies()
-        return next((DscheckError(reply) for reply in self._replies.values() if reply), None)
+        return next(filter(None, self._replies.values()), None)
 
     def _receive_replies(self) -> None:
         for process, pipe in self._pipes.items():
@@ -104,7 +105,7 @@ class ClientProcesses:
                 try:
                     self._replies[process] = pipe.recv()
                 except (EOFError, OSError):
-                    self._replies[process] = (
+                    self._replies[process] = DscheckError(
                         f"process {process.pid} died with its clients; it may have been killed"
                     )
 
@@ -122,6 +123,11 @@ class ClientProcesses:
                 process.kill()
                 process.join()
                 pipe.close()
+
+
+def _make_portable(error: BaseException) -> DscheckError:
+    """Return an error that can be sent to the parent."""
+    return error if isinstance(error, FindingError) else DscheckError(format_error(error))
 
 
 def format_error(error: BaseException) -> str:

@@ -20,7 +20,7 @@ from dscheck.common.files import create_folder
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
-from dscheck.histories.history import NODE_FAILURES
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding
 from dscheck.recording.accounting import Evidence, build_initial_header, store_account
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
@@ -31,6 +31,7 @@ from dscheck.recording.processes import get_start_timeout, limit_starts, wait_un
 from dscheck.recording.recovery import Recovery
 from dscheck.recording.routing import Router
 from dscheck.recording.systems.databases.schema import SchemaLeftError
+from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import get_workload_name
@@ -207,18 +208,22 @@ class Run:
         try:
             with recorder:
                 self._drive(database, session, recorder, evidence, recovery, nemesis)
+        except FindingError as error:
+            evidence.findings.append(Finding(error.level, self._redact(str(error))))
+            report(evidence.findings[0].sentence)
         finally:
             nemesis.collect_failures(self._redact)
             account = evidence.build_account(history, self._redact) + Account(
                 allow_vacuous=self.allow_vacuous
             )
-            store_account(account, history, evidence.failures)
+            store_account(account, history, evidence.failures, evidence.findings)
         for failure in evidence.failures:
             report(failure.sentence)
         return {
             "account": account.to_json(),
             "last_error": self._redact(evidence.progress.last_error),
             NODE_FAILURES: [failure._asdict() for failure in evidence.failures],
+            FINDINGS: [finding._asdict() for finding in evidence.findings],
         }
 
     def _drive(

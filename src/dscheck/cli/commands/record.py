@@ -23,7 +23,7 @@ from dscheck.common.options import from_arguments
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.histories.history import NODE_FAILURES
+from dscheck.histories.history import FINDINGS, NODE_FAILURES
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
@@ -283,7 +283,7 @@ def _report_run(
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
     if check is None:  # otherwise the account is part of the result
         show([*Account.from_json(run_info["account"]).lines(), *errors], err=True)
-        return Verdict.VIOLATED.exit_code if run_info.get(NODE_FAILURES) else 0
+        return Verdict.VIOLATED.exit_code if run_info.get(NODE_FAILURES) or run_info.get(FINDINGS) else 0
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))
     page = history.with_name("page.html")

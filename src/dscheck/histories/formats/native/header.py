@@ -14,7 +14,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.writing import VERSION
-from dscheck.histories.history import NODE_FAILURES
+from dscheck.histories.history import FINDINGS, NODE_FAILURES
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 
@@ -59,6 +59,7 @@ _HINTS: Final = (
     "permits",
     "whole_final_polls",
     NODE_FAILURES,
+    FINDINGS,
 )
 """The known keys of `hints`. Those from `order` to `late` are options of data types."""
 _MAX_HEADER_BYTES: Final = 1 << 24
@@ -82,14 +83,15 @@ def read_header(path: Path) -> dict[str, Any]:
             raise HistoryError(
                 f"the header field {name} cannot be {json.dumps(value):.40}", file=path, line=1
             )
-    failures = fields.get("hints", {}).get(NODE_FAILURES, [])
-    if not isinstance(failures, list) or not all(map(_is_node_failure, failures)):
-        problem = f"the hint {NODE_FAILURES} must be a list of [sentence, log]"
-        raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
+    for hint, shape in ((NODE_FAILURES, "[sentence, log]"), (FINDINGS, "[level, sentence]")):
+        entries = fields.get("hints", {}).get(hint, [])
+        if not isinstance(entries, list) or not all(map(_is_pair_of_strings, entries)):
+            problem = f"the hint {hint} must be a list of {shape}"
+            raise HistoryError(problem, file=path, line=1, fix="remove it from the hints")
     return fields
 
 
-def _is_node_failure(entry: Any) -> bool:
+def _is_pair_of_strings(entry: Any) -> bool:
     return isinstance(entry, list) and list(map(type, entry)) == [str, str]
 
 

@@ -1,0 +1,42 @@
+"""Faults of a system that no result in a history can express, such as a table that is gone.
+
+A session or a workload raises a `FindingError`. That ends the run, and the history's header keeps it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import ClassVar, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.processes import wait_until
+
+GRACE_SECONDS: Final = 5.0
+"""The time for which a node that lags, or has just restarted, may withhold what the others have."""
+
+
+class FindingError(DscheckError):
+    """The system has violated `level`. The message is a sentence without a final full stop."""
+
+    level: ClassVar[str]
+
+
+class LostDataError(FindingError):
+    """The system acknowledged that it had created something, and no longer has it."""
+
+    level = "durability"
+
+
+class ProtocolError(FindingError):
+    """A reply, or the lack of one, breaks the system's protocol whatever its state."""
+
+    level = "protocol"
+
+
+def require_present(is_missing: Callable[[], bool], name: str) -> None:
+    """Raise LostDataError if something that the run created, such as "the queue jobs", stays missing."""
+    if not wait_until(lambda: not is_missing(), GRACE_SECONDS, pause=0.1):
+        raise LostDataError(
+            f"{name} is gone: the system had acknowledged it, and then reported it missing "
+            f"for {GRACE_SECONDS:g} s"
+        )
