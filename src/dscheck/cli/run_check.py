@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from dscheck.common import spelling
 from dscheck.common.errors import DscheckError
@@ -20,6 +21,13 @@ from dscheck.consistency.verify import verify
 from dscheck.histories.history import History
 from dscheck.histories.reading import read
 from dscheck.recording.systems.system import System
+
+_BASE_SECONDS: Final = 30.0
+_SECONDS_PER_OPERATION: Final = 0.01
+"""The default time limit allows for far more than any check needs, except for an exponential search."""
+_SIDE_SECONDS: Final = 5.0
+_SIDE_SECONDS_PER_OPERATION: Final = 0.001
+"""The separate time limit of the levels that were not requested."""
 
 
 def validate_level_names(system: type[System], workload_level: str) -> None:
@@ -42,26 +50,48 @@ def _validate_name(name: str, where: str) -> None:
         raise DscheckError(f"{where}: {error}") from error
 
 
-def check_run(path: Path, system: type[System], level: str, workload_level: str = "") -> Verification:
+def check_run(
+    path: Path, system: type[System], level: str, workload_level: str = "", seconds: float | None = None
+) -> Verification:
     """Check a run at the workload's level if it has one, or else at the system's `level`.
 
     In the second case the default levels are reported too. They determine the verdict only if `level` cannot
     be checked, and a remark then gives the reason.
+
+    `seconds` limits the check of the levels that determine the verdict. By default it grows with the history.
     """
     history = read(path)
+    limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
     if workload_level:
-        return verify(history, consistency=[workload_level])
-    default = verify(history)
+        result = verify(history, consistency=[workload_level], time=limit)
+    else:
+        result = _check_level(history, system, level, limit)
+    if result.verdict is Verdict.UNDECIDED and result.seconds >= limit:
+        remark = f"the time limit of {round(limit, 2):g} s was reached: raise --time, or use `dscheck verify`"
+        result = replace(result, remarks=(*result.remarks, remark))
+    return result
+
+
+def _check_level(history: History, system: type[System], level: str, limit: float) -> Verification:
+    """Check the default levels within a short time of their own, and then what the verdict still needs."""
+    short_limit = min(limit, _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history))
     name = find_consistency_name(system, level)
     if name is None:
-        return _explain_substitute(default, f"{system.name}'s {level!r} names no consistency level")
+        reason = f"{system.name}'s {level!r} names no consistency level"
+        return _explain_substitute(verify(history, time=limit), reason)
+    default = verify(history, time=short_limit)
+    is_cut_short = default.seconds >= short_limit
     requested, _ = resolve(name)
     try:
-        result = _include_level(default, history, requested)
+        result = _include_level(default, history, requested, limit, is_cut_short=is_cut_short)
     except DscheckError:  # the history itself is valid: the default check accepted it
+        if is_cut_short and short_limit < limit:
+            default = verify(history, time=limit)
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
     further = get_data_type(result.datatype).list_further_levels(requested)
-    if (diverged := _find_lost_writes(result, history, requested)) is not None:
+    for other in further:
+        result = _include_level(result, history, other, limit, is_cut_short=is_cut_short)
+    if (diverged := _find_lost_writes(result, history, requested, limit)) is not None:
         result, further = diverged, (*further, "eventual")
     return replace(
         result,
@@ -70,7 +100,9 @@ def check_run(path: Path, system: type[System], level: str, workload_level: str 
     )
 
 
-def _find_lost_writes(result: Verification, history: History, requested: str) -> Verification | None:
+def _find_lost_writes(
+    result: Verification, history: History, requested: str, limit: float
+) -> Verification | None:
     """Return `result` plus the level `eventual` if the final reads after a fault violate it; else None.
 
     A level without real time, such as serializability, can order those reads before the lost writes.
@@ -80,7 +112,7 @@ def _find_lost_writes(result: Verification, history: History, requested: str) ->
     if result.level_result(requested).verdict is Verdict.VIOLATED:
         return None
     with suppress(DscheckError):  # `eventual` may not apply to the data type
-        extended = _include_level(result, history, "eventual")
+        extended = _include_level(result, history, "eventual", limit)
         if extended.level_result("eventual").verdict is Verdict.VIOLATED:
             return extended
     return None
@@ -98,16 +130,27 @@ def find_consistency_name(system: type[System], level: str) -> str | None:
     return None
 
 
-def _include_level(default: Verification, history: History, level: str) -> Verification:
-    """Return the default results together with that of `level`. Raises DscheckError if it does not apply."""
+def _include_level(
+    default: Verification, history: History, level: str, limit: float, *, is_cut_short: bool = False
+) -> Verification:
+    """Return the default results together with that of `level`. Raises DscheckError if it does not apply.
+
+    If a time limit cut the default check short, `level` is checked again unless it is already violated.
+    """
     others = [entry for entry in default.level_results if entry.level != level or entry.algorithm != "none"]
-    if default.abort_reason or any(entry.interrupted for entry in default.level_results):
+    if is_cut_short:  # its watchdog looks like Ctrl-C
+        others = [
+            replace(entry, interrupted=False)
+            for entry in others
+            if entry.level != level or entry.verdict is Verdict.VIOLATED
+        ]
+    elif default.abort_reason or any(entry.interrupted for entry in default.level_results):
         if all(entry.level != level for entry in others):
             others.append(mark_unchecked(level, default.abort_reason or INTERRUPT_REASON))
         return replace(default, level_results=tuple(others))
     if any(entry.level == level for entry in others):
-        return default
-    result = verify(history, consistency=[level])
+        return replace(default, level_results=tuple(others))
+    result = verify(history, consistency=[level], time=limit)
     merged = {entry.level: entry for entry in (*others, *result.level_results)}
     return replace(
         result,

@@ -191,6 +191,15 @@ _OPTIONS: Final = (
     ),
     _output_option("--verify", is_flag=True, help="Also check the history and write an HTML report."),
     _output_option(
+        "--time",
+        "check_seconds",
+        type=parse_seconds,
+        metavar="T",
+        help="With --verify, the time limit of the check. Reaching it makes the verdict undecided.  "
+        "[default: 30s, and 1s for every 100 operations]",
+        no_effect=[{"verify": False, "strict": False, "output_junit": False}],
+    ),
+    _output_option(
         "--verbose",
         is_flag=True,
         help="With --verify, show the table of all levels that were checked.",
@@ -230,7 +239,7 @@ def record(ctx: click.Context, /, target: str, name: str | None, into: Path | No
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, name))))
     needs_check = options["verify"] or options["strict"] or files
-    check = _prepare_check(run, strict=options["strict"]) if needs_check else None
+    check = _prepare_check(run, options["check_seconds"], strict=options["strict"]) if needs_check else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(name)):
         history = run.record(
             into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
@@ -257,14 +266,14 @@ def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:
     return [CommandFault(*words, nodes=nodes, seconds=seconds, timeout=timeout) for words in commands]
 
 
-def _prepare_check(run: Run, *, strict: bool) -> Callable[[Path, str], Verification]:
+def _prepare_check(run: Run, seconds: float | None, *, strict: bool) -> Callable[[Path, str], Verification]:
     """Reject misspelt level names now, and return a function that checks a run's folder at a level."""
     from dscheck.cli.run_check import check_run, validate_level_names  # lazily: the checkers load slowly
 
     validate_level_names(run.database, run.workload.verify_level)
 
     def check(folder: Path, level: str) -> Verification:
-        result = check_run(folder, run.database, level, run.workload.verify_level)
+        result = check_run(folder, run.database, level, run.workload.verify_level, seconds)
         return replace(result, account=result.account + Account(strict=strict))
 
     return check
