@@ -347,7 +347,8 @@ def find_free_port() -> int:
 
 def find_error_line(output: str) -> str:
     """Return the first line of a program's output that mentions an error, or else the last line."""
-    lines = output.strip().splitlines() or ["it printed nothing"]
+    without_java_frames = [line for line in output.strip().splitlines() if not line.startswith("\tat ")]
+    lines = without_java_frames or ["it printed nothing"]
     return next((line for line in lines if re.search("error|fatal", line, re.IGNORECASE)), lines[-1])
 
 

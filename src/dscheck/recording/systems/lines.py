@@ -6,17 +6,24 @@ import json
 import re
 from abc import abstractmethod
 from collections.abc import Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import partial
 from typing import Any, ClassVar, Final
 
 from dscheck._compat import aliases
 from dscheck.recording.processes import Server, find_free_port, wait_until
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.interfaces import describe_workloads, find_interface
+from dscheck.recording.systems.invalid import mark_invalid, raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, NotLeader, SocketSession, System, open_connection
 
 _NOT_LEADER: Final = re.compile("leader|primary|master|follower|redirect", re.IGNORECASE)
 """A word in a refusal that makes the client try another node."""
+_UNKNOWN_FUNCTION: Final = re.compile(
+    r"(unknown|unsupported|no such) (function|method|command|request|operation|op)\b|not implemented",
+    re.IGNORECASE,
+)
+"""The start of a refusal that no retry can change."""
 _ELECTIONS_AT_START: Final = 3
 """A system that has no single leader after the time of this many elections is taken to have none."""
 
@@ -73,8 +80,12 @@ class JsonLinesSystem(System):
 
     def _query_leadership(self, node: int) -> bool | None:
         """Return whether a node is the leader, or None if it does not respond."""
-        with closing(self.session(node)) as session, suppress(NoEffect, *session.errors):
-            return bool(session.run("leads"))
+        with closing(self.session(node)) as session:
+            expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
+            try:
+                return bool(session.run("leads"))
+            except expected_errors as error:
+                raise_if_invalid(error)
         return None
 
     def _poll_leadership(self) -> list[bool | None]:
@@ -102,17 +113,28 @@ class JsonLinesSession(SocketSession, Consumer):
             self._socket = open_connection(host, host.address, self._system.ports[self._node])
             self._reader = self._socket.makefile()
         self._socket.sendall(json.dumps([statement, *values]).encode() + b"\n")
-        match json.loads(self._reader.readline()):
+        if not (line := self._reader.readline()):
+            raise ValueError(f"the node closed the connection without a reply to `{statement}`")
+        match json.loads(line):
             case {"ok": result}:
                 return result
             case {"no": reason, "leader": leader}:
                 raise NotLeader(str(reason), self._find_node(leader))
             case {"no": reason} if _NOT_LEADER.search(str(reason)):
                 raise NotLeader(str(reason))
+            case {"no": reason} if _UNKNOWN_FUNCTION.match(str(reason)):
+                raise mark_invalid(NoEffect(f"{reason}; {self._describe_need(statement)}"), statement)
             case {"no": reason}:
                 raise NoEffect(str(reason))
             case other:
                 raise ValueError(f"unexpected reply from a node: {other!r}")
+
+    def _describe_need(self, function: str) -> str:
+        """Return the advice for a node that does not know a function."""
+        methods = {**dict.fromkeys(self._system.levels.values(), "read"), "done": "dequeue"}
+        interface = find_interface(methods.get(function, function))
+        purpose = f" for {describe_workloads(interface)}" if interface else ""
+        return f"the nodes of {type(self._system).__name__} must implement it{purpose}"
 
     def _find_node(self, name: object) -> int | None:
         """Return the node that a redirect names, by its index or by one of its addresses."""

@@ -15,7 +15,7 @@ from shutil import which
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.recording.processes import find_program, is_service_wrapper
+from dscheck.recording.processes import build_user_options, find_program, is_service_wrapper
 
 _VERSION_TIMEOUT_SECONDS: Final = 20.0
 _VERSION_PATTERNS: Final = {
@@ -98,14 +98,20 @@ class Program:
 
 def read_version(program: Path) -> str:
     """Return the output of `program --version` without the program's path; empty on failure."""
+    return read_output(program, "--version").replace(str(program.resolve()), "").replace(str(program), "")
+
+
+def read_output(program: Path, *arguments: str, user: str | None = None) -> str:
+    """Return the standard output of a program that only describes itself; empty on failure."""
     with suppress(OSError, subprocess.TimeoutExpired):
         output = subprocess.run(
-            [program, "--version"],
+            [program, *arguments],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             timeout=_VERSION_TIMEOUT_SECONDS,
+            **build_user_options(user),
         ).stdout
-        return os.fsdecode(output).replace(str(program.resolve()), "").replace(str(program), "")
+        return os.fsdecode(output)
     return ""
 
 

@@ -15,14 +15,21 @@ from secrets import token_hex
 from shutil import copy
 from tempfile import TemporaryDirectory
 from types import ModuleType
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, cast
 
 from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.recording.disks import Disk, private_disk
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server, interrupt_once
+from dscheck.recording.systems.interfaces import (
+    MissingMethodError,
+    OfferedWorkload,
+    describe_workloads,
+    find_interface,
+)
 from dscheck.recording.systems.programs import Program, require_supported
+from dscheck.recording.systems.server_settings import ServerSettings, SettingRules
 
 REQUEST_TIMEOUT_SECONDS: Final = 1.0
 """A client's time limit for connecting, and for each reply."""
@@ -87,6 +94,7 @@ _ADDED_TO_SYSTEM: Final[Mapping[str, Any]] = {
     "has_leader": bool,
     **dict.fromkeys(("election_seconds", "settle_seconds"), int | float),
     "server_program": Program | None,
+    "server_settings": ServerSettings,
 }
 """The types of the members whose names an older subclass may already use. See `aliases.separate_members`."""
 _ADDED_TO_SESSION: Final = {"key_prefix": str, "table_prefix": str, "run_qualified": aliases.METHOD}
@@ -129,9 +137,13 @@ class System(ABC, metaclass=aliases.Overridable):
     """Whether all clients must run in dscheck's process, because it is embedded or they share state."""
     stop_signal: ClassVar[signal.Signals] = signal.SIGTERM
     """The signal that shuts a server down gracefully."""
-    default_workload: ClassVar[str] = "cas"
+    default_workload: ClassVar[str] = cast("str", OfferedWorkload())
+    """The workload of a run that names none. By default it is chosen by `offers`."""
     server_program: ClassVar[Program | None] = None
     """The program that `find_server` looks for; None if the user cannot choose one."""
+    server_settings: ServerSettings = ServerSettings({})
+    """The user's settings for the servers, as text by name. `start` must read each, or the run is refused."""
+    _setting_rules: ClassVar[SettingRules | None] = None
     _chosen_program: str | Path | None = None
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -192,13 +204,17 @@ class System(ABC, metaclass=aliases.Overridable):
             has_disk: Put the data on a disk that can lose power. This implies `syncs`.
             syncs: Make the servers sync to disk.
             program: The server's executable or its folder; by default the one on the PATH.
-            settings: Settings of the servers, by their own names.
+            settings: Settings of the servers, by their own names. They override dscheck's choices.
 
         Raises:
-            DscheckError: If the system does not start, or its version is too old.
+            DscheckError: If the system does not start, its version is too old, or it refuses a setting.
         """
-        if settings:
-            raise DscheckError(f"{cls.name} takes no settings")
+        if settings and url:
+            raise DscheckError(
+                "cannot change the settings of a server that dscheck did not start: "
+                "remove `--setting`, and configure the server itself"
+            )
+        server_settings = ServerSettings(settings or {}, cls._setting_rules)
         if program and (url or cls.server_program is None):
             reason = "a URL names a running server" if url else f"{cls.name} has no server program to choose"
             raise DscheckError(f"cannot run the program {program}: {reason}")
@@ -208,8 +224,8 @@ class System(ABC, metaclass=aliases.Overridable):
             folder.chmod(0o755)  # servers may run as another user
             disk = stack.enter_context(private_disk(folder)) if has_disk else None
             system = cls.identify(url)(disk.folder if disk else folder, level, url, network)
-            system.disk, system.syncs = disk, syncs or has_disk
-            system._chosen_program = program
+            system.disk, system.syncs = disk, syncs or has_disk or server_settings.concern_syncing
+            system._chosen_program, system.server_settings = program, server_settings
             try:
                 system._start_supported()
                 if disk:
@@ -228,7 +244,7 @@ class System(ABC, metaclass=aliases.Overridable):
         return cls
 
     def _start_supported(self) -> None:
-        """Start the system. Raises DscheckError if its program cannot run or its version is too old."""
+        """Start the system. Raises DscheckError if it cannot run, is too old or ignores a setting."""
         try:
             self.start()
         except OSError as error:
@@ -238,8 +254,19 @@ class System(ABC, metaclass=aliases.Overridable):
                 f"cannot start {self.name}: {error}; if dscheck runs as root, the server's own user needs "
                 "access to the program"
             ) from error
+        except DscheckError as error:
+            if not self.server_settings or not self.servers:
+                raise
+            logs = (log.read_text("utf-8", errors="replace") for log in sorted(self.folder.glob("*.log")))
+            raise self.server_settings.explain_failure(error, "\n".join(logs)) from error
         if type(self).version.__module__.startswith("dscheck."):  # a user's own client has other limits
             require_supported(self.version())
+        if self.server_settings:
+            self.server_settings.require_read(self.name)
+            self._confirm_server_settings()
+
+    def _confirm_server_settings(self) -> None:
+        """Confirm the settings that the running servers use. Raises DscheckError if they ignore one."""
 
     def find_server(self) -> Path:
         """Return the path of `server_program`. Raises DscheckError if it is missing or too old."""
@@ -275,7 +302,10 @@ class System(ABC, metaclass=aliases.Overridable):
 
     def promote(self, node: int) -> None:
         """Make a replica the leader, as an operator would."""
-        raise NotImplementedError
+        raise MissingMethodError(
+            f"{type(self).__name__} does not define `promote`, which the fault failover calls: "
+            "define it, or choose another fault"
+        )
 
     def launch(self) -> None:
         """Start all servers, and wait until there is a leader. Raises DscheckError on failure."""
@@ -357,15 +387,15 @@ class Session(ABC):
 
     def read(self, key: int) -> int | None:
         """Return the value of a register, or None before its first write."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "read")
 
     def write(self, key: int, value: int) -> None:
         """Set the value of a register."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "write")
 
     def cas(self, key: int, old: int | None, new: int) -> bool:
         """Set a register to `new` if its value is `old`, and return whether it was."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "cas")
 
     def increment(self, key: int) -> int:
         """Add one to a register, and return the new value."""
@@ -379,38 +409,53 @@ class Session(ABC):
 
         The lease expires after `seconds` on the system's clock.
         """
-        raise NotImplementedError
+        raise _missing_method_error(self, "lend")
 
     def give_back(self, key: int, name: int) -> None:
         """Release the lease `key`, if `name` still holds it."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "give_back")
 
     def add(self, element: int) -> None:
         """Add an element to the set."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "add")
 
     def elements(self) -> list[int]:
         """Return all elements of the set."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "elements")
 
     def enqueue(self, job: int) -> None:
         """Add a job to the queue."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "enqueue")
 
     def dequeue(self) -> int | None:
         """Take a job from the queue. It is redelivered unless the enclosing `transaction` completes.
 
         Returns None if the queue is empty. Raises NoEffect if other clients hold all remaining jobs.
         """
-        raise NotImplementedError
+        raise _missing_method_error(self, "dequeue")
 
     def send(self, value: int) -> int:
         """Append a record to the log, and return its offset."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "send")
 
     def poll(self, after: int) -> list[tuple[int, int]]:
         """Return the next batch of (offset, value) records after an offset; empty at the end of the log."""
-        raise NotImplementedError
+        raise _missing_method_error(self, "poll")
+
+
+def _missing_method_error(session: Session, called: str) -> MissingMethodError:
+    """Return the error for a method that a session lacks. It names all that are missing for its workloads."""
+    interface, session_class = find_interface(called), type(session)
+    assert interface is not None
+    missing = [
+        f"`{method}`"
+        for method in interface.methods
+        if method == called or getattr(session_class, method) is getattr(Session, method)
+    ]
+    return MissingMethodError(
+        f"{session_class.__name__} does not define {', '.join(missing)} for {describe_workloads(interface)}: "
+        f"define {'it' if len(missing) == 1 else 'them'}, or choose another workload"
+    )
 
 
 class SocketSession(Session):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
 from contextlib import closing, suppress
 from operator import attrgetter
@@ -12,6 +13,7 @@ from typing import Any, ClassVar, Final
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import Server, build_java_command, find_free_port, run_setup_command
 from dscheck.recording.systems.programs import require_supported
+from dscheck.recording.systems.server_settings import SettingRules, format_properties
 from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
 
 _TOPIC: Final = "records"
@@ -43,9 +45,12 @@ class Kafka(System):
     name = driver = extra = "kafka"
     levels: ClassVar = {"all": "-1", "leader": "1"}
     offers = ("log",)
-    default_workload = "log"
     sizes = range(1, 10)
     election_seconds = 8.0
+    _setting_rules = SettingRules(
+        reserved="listener|^((node|broker)_id|process_roles|controller_quorum_(voters|bootstrap)|num_partitions"
+        "|auto_create_topics|config_providers|security_|sasl_)|reporters$"
+    )
 
     def start(self) -> None:
         require_supported(self.version())  # an older one may not start
@@ -64,14 +69,23 @@ class Kafka(System):
                 ),
                 "default.replication.factor": len(hosts),
                 "min.insync.replicas": len(hosts) // 2 + 1,
+                **self.server_settings,
             }
             file = data.with_suffix(".properties")
-            file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()), "utf-8")
+            file.write_text(format_properties(settings), "utf-8")
             run_setup_command(
                 [*jvm, "kafka.tools.StorageTool", "format", "--cluster-id=dscheck", "--config", file]
             )
             self.servers.append(Server([*jvm, "kafka.Kafka", file], data.with_suffix(".log"), host=host))
         self.launch()
+
+    def _confirm_server_settings(self) -> None:
+        """Kafka ignores unknown names, but logs all that it knows. The topic inherits the broker's values."""
+        blocks = re.findall(r"KafkaConfig values: *\n((?:\t.*\n)+)", self.servers[0].read_log())
+        if known := re.findall(r"\t(\S+) = ", "".join(blocks)):
+            for name in self.server_settings:
+                self.server_settings.require_known(name, known)
+                self.server_settings.confirm(name)
 
     def session(self, client: int = 0) -> KafkaSession:
         return KafkaSession(self, client % len(self.ports))
@@ -93,7 +107,9 @@ class Kafka(System):
     def leader(self) -> int | None:
         partitions = [self._get_partition(node) for node in range(len(self.ports))]
         leaders = {
-            partition.leader_id if partition and len(partition.isr_nodes) == len(partitions) else None
+            partition.leader_id
+            if partition and len(partition.isr_nodes) == len(partition.replica_nodes)
+            else None
             for partition in partitions
         }
         return leaders.pop() if len(leaders) == 1 else None

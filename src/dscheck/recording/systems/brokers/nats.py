@@ -6,6 +6,7 @@ import json
 import re
 from base64 import b64decode
 from contextlib import closing, suppress
+from pathlib import Path
 from secrets import token_hex
 from typing import Any, ClassVar, Final
 
@@ -14,6 +15,7 @@ from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
 _STREAM: Final = "dscheck"
@@ -26,6 +28,8 @@ _INVALID: Final = re.compile(
     "Unknown Protocol Operation|Invalid (Publish )?Subject|Maximum (Payload|Control)"
 )
 """Error replies to a malformed message."""
+_UNQUOTED: Final = re.compile("true|false|-?[0-9]+([KMGT]B?)?")
+"""The values of the configuration file that are not strings. "2M" is a size, and "2m" a duration."""
 _NOT_FOUND: Final = 10037
 _WRONG_SEQUENCE: Final = (10071, 10164)
 """The error codes of a rejected conditional write; the second if another write is still being replicated."""
@@ -41,6 +45,10 @@ class Nats(System):
     sizes = range(1, 10)
     election_seconds = 5.0
     advertises = True
+    _setting_rules = SettingRules(
+        reserved="^(cluster|gateway|leaf|websocket|ws$|mqtt|http|net$|include|auth|accounts|operator|resolver)"
+        "|advertise|syslog|^server_name$|^jetstream(_(store|storedir|enabled?|domain))?$"
+    )
 
     def start(self) -> None:
         hosts = self.network.hosts
@@ -53,6 +61,8 @@ class Nats(System):
             name = f"node-{node + 1}"
             options = {"name": name, "addr": host.address, "port": self.ports[node]}
             options |= {"store_dir": self.folder / name}
+            if self.server_settings:
+                options["config"] = self._write_settings()
             if len(hosts) > 1:
                 options |= {
                     "cluster_name": "nodes",
@@ -64,6 +74,21 @@ class Nats(System):
         self.restart(range(len(hosts)))
         self.servers[0].wait_until(self._try_create_stream, "the stream to be created")
         self.servers[0].wait_until(lambda: self.leader() is not None, "the stream to have a leader")
+        self.server_settings.confirm(*self.server_settings)  # NATS refuses unknown fields and invalid values
+
+    def _write_settings(self) -> Path:
+        """Write the user's settings to a configuration file. `jetstream.NAME` is a field of that block."""
+        server, jetstream = list[str](), list[str]()
+        for name, value in self.server_settings.items():
+            field = name.removeprefix("jetstream.")
+            if field != name and field in self.server_settings:
+                raise self.server_settings.refuse(name, f"{field} is given too; remove one")
+            text = value if _UNQUOTED.fullmatch(value) else json.dumps(value, ensure_ascii=False)
+            block = jetstream if field != name or name == "sync_interval" else server
+            block.append(f'"{field}": {text}')
+        file = self.folder / "settings"
+        file.write_text("\n".join([*server, "jetstream {", *jetstream, "}", ""]), "utf-8")
+        return file
 
     def _try_create_stream(self) -> bool:
         """Return whether the stream could be created, which requires that the cluster has formed."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from contextlib import closing, suppress
 from itertools import count
@@ -12,6 +13,7 @@ from typing import Any, ClassVar, Final
 from dscheck.recording.processes import Server, find_free_port, find_program
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import REQUEST_TIMEOUT_SECONDS, NoEffect, System
 
 _ADMIN_TIMEOUT_SECONDS: Final = 10
@@ -50,12 +52,19 @@ class RabbitMQ(System):
     levels = _COUNT_QUERIES
     consistency_names: ClassVar = {"persistent": "at-least-once"}
     offers = ("queue",)
-    default_workload = "queue"
     sizes = range(1, 10)
     election_seconds = 5.0
     shares_address = False
+    _setting_rules = SettingRules(
+        reserved="listen|definitions|^(distribution|cluster_formation|loopback_users|log_(console$|syslog)|auth_"
+        "|default_(user|pass|vhost|permissions)|proxy_protocol"
+        "|management|prometheus|mqtt|stomp|web_|stream_|amqp1_0|shovel|trust_store)"  # plugins, which are off
+    )
 
     def start(self) -> None:
+        for name, value in self.server_settings.items():
+            if not re.fullmatch(r"[^#$']+", value):  # a comment, a substitution or a quotation
+                raise self.server_settings.refuse(name, "rabbitmq.conf needs a value without #, $ and '")
         hosts = self.network.hosts
         self.consumers = set[RabbitSession]()
         """The sessions that may hold an unacknowledged job."""
@@ -64,13 +73,15 @@ class RabbitMQ(System):
         self._cluster_flags = f"-setcookie {token_hex(8)} -erl_epmd_port {find_free_port()}"
         self.servers = [self._create_server(node) for node in range(len(hosts))]
         self.restart(range(len(hosts)))
+        self.server_settings.confirm(*self.server_settings)  # it refuses unknown names and invalid values
 
     def _create_server(self, node: int) -> Server:
         host, name = self.network.hosts[node], f"node-{node + 1}"
         folder = self.folder / name
         folder.mkdir()
         members = map("cluster_formation.classic_config.nodes.{} = {}".format, count(1), self._nodes)
-        lines = (f"listeners.tcp.1 = {host.address}:{self.ports[node]}", *_SETTINGS, *members, "")
+        chosen = (f"{name} = {value}" for name, value in self.server_settings.items())
+        lines = (f"listeners.tcp.1 = {host.address}:{self.ports[node]}", *_SETTINGS, *members, *chosen, "")
         (folder / "rabbitmq.conf").write_text("\n".join(lines), "utf-8")
         (folder / "plugins").write_text("[].", "utf-8")
         address = host.address.replace(".", ",")

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from typing import Any, ClassVar
 
 from dscheck.recording.systems.databases.sql import Database
+from dscheck.recording.systems.server_settings import SettingRules
 
 
 class DuckDB(Database):
@@ -16,9 +18,26 @@ class DuckDB(Database):
     requires_single_process = True
     levels: ClassVar = {"snapshot": "BEGIN TRANSACTION"}
     mark = "?"
+    _setting_rules = SettingRules(reserved="extension|http|^access_mode$")
+    _database: Any = None
 
     def start(self) -> None:
-        self._database = self.module.connect(str(self.folder / "data.duckdb"))
+        if self.server_settings:
+            known = self._list_settings()  # for an unknown name, DuckDB may download an extension
+            for name in self.server_settings:
+                self.server_settings.require_known(name, known)
+        with self.explain_errors():
+            self._database = self.module.connect(
+                str(self.folder / "data.duckdb"), config=dict(self.server_settings)
+            )
+        self.server_settings.confirm(*self.server_settings)
+
+    def _list_settings(self) -> list[str]:
+        with closing(self.module.connect()) as connection:
+            cursor = connection.execute("SELECT * FROM duckdb_settings()")
+            columns = [column[0] for column in cursor.description]
+            rows = [dict(zip(columns, row, strict=True)) for row in cursor.fetchall()]
+        return [name for row in rows for name in (row["name"], *row.get("aliases", ()))]
 
     def connect(self) -> Any:
         return self._database.cursor()
@@ -34,4 +53,5 @@ class DuckDB(Database):
         return self.is_refused(error) and "conflict" in str(error).lower()
 
     def stop(self) -> None:
-        self._database.close()
+        if self._database is not None:
+            self._database.close()

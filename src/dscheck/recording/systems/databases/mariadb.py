@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from contextlib import closing, suppress
 from functools import cached_property
 from pathlib import Path
@@ -20,7 +21,8 @@ from dscheck.recording.processes import (
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
 from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import MARIADB_QUOTED
-from dscheck.recording.systems.programs import Program, require_supported
+from dscheck.recording.systems.programs import Program, read_output, require_supported
+from dscheck.recording.systems.server_settings import SettingRules, normalize_name, parse_value
 from dscheck.recording.systems.urls import find_mariadb_login, parse_url
 
 _ABORT_CODES: Final = frozenset({1213, 1205, 1020})
@@ -56,6 +58,12 @@ class MariaDB(DatabaseServer):
     shares_tables = True
     quoted = MARIADB_QUOTED
     server_program = _PROGRAM
+    _setting_rules = SettingRules(
+        reserved="^(wsrep|mysqlx|admin_|feedback|(early_)?plugin_load|init_|log_error$|user$|chroot$)|defaults"
+        "|^(help|version|bootstrap|daemonize|initialize.*|skip_networking|require_secure_transport)$",
+        set_by_level="^(transaction|tx)_isolation$",
+        has_flags=True,
+    )
 
     _database: str | None = None
     """The database that holds the run's tables, once it exists."""
@@ -133,6 +141,7 @@ class MariaDB(DatabaseServer):
             "--skip-log-bin",
             # without syncs, commits still survive a crash of the server process
             f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
+            *self._list_user_options(server, data),
         ]
         self.url = f"mysql://root:@127.0.0.1:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
         self.servers = [Server([server, *options], self.folder / f"{self.name}.log", user="mysql")]
@@ -140,6 +149,31 @@ class MariaDB(DatabaseServer):
         with self.explain_errors(), closing(self._open()) as connection:
             connection.cursor().execute("CREATE DATABASE dscheck")
         self._database = "dscheck"
+
+    def _list_user_options(self, server: Path, data: Path) -> list[str]:
+        """Return the user's settings as options, which must have their full names.
+
+        The server would also take `--loose-typo`, which it ignores, and `--bind` for `--bind-address`.
+        """
+        if not self.server_settings:
+            return []
+        usage = read_output(server, *self._list_folder_options(data), "--verbose", "--help", user="mysql")
+        known = {normalize_name(name) for name in re.findall(r"(?m)^  (?:-\w, )?--([\w-]+)", usage)}
+        for name in self.server_settings:
+            if normalize_name(name) not in known:
+                self.server_settings.require_known(name, known)
+        return [f"--{name}={value}" for name, value in self.server_settings.items()]
+
+    def _confirm_server_settings(self) -> None:
+        """The server refuses an unknown keyword, but replaces a number or a Boolean that is out of range."""
+        variables = dict(self.run_once("SHOW SESSION VARIABLES"))
+        for name in self.server_settings:
+            if (actual := variables.get(normalize_name(name))) is None:
+                continue
+            if isinstance(parse_value(actual), str):
+                self.server_settings.confirm(name)
+            else:
+                self.server_settings.confirm_value(name, actual)
 
     def answers(self, node: int = 0) -> bool:
         with suppress(self.module.Error):

@@ -21,6 +21,7 @@ from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS, SqlSession
 from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import POSTGRES_QUOTED
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules, normalize_name
 from dscheck.recording.systems.urls import invalid_url_error, parse_url
 
 _PROGRAM: Final = Program(
@@ -56,6 +57,10 @@ class Postgres(DatabaseServer):
     }
     shares_tables = True
     server_program = _PROGRAM
+    _setting_rules = SettingRules(
+        reserved="^(unix_socket|bonjour|primary_conninfo|logging_collector|log_destination)",
+        set_by_level="transaction_isolation$",
+    )
 
     _options: str | None = None
     """The start-up options that choose the schema; None behind a pooler, which may reject them."""
@@ -87,10 +92,21 @@ class Postgres(DatabaseServer):
             "fsync": "on" if self.syncs else "off",
             "max_connections": str(MAX_CONNECTIONS),
             **extra_settings,
+            **self.server_settings,  # the last of two spellings wins
         }
         options = [part for name, value in settings.items() for part in ("-c", f"{name}={value}")]
         server = self.find_server()
         return Server([server, "-D", data, *options], data.with_suffix(".log"), "postgres", host)
+
+    def _confirm_server_settings(self) -> None:
+        """The server refuses unknown names, except those with a dot, which an extension might define."""
+        sources = dict(self.run_once("SELECT lower(name), source FROM pg_settings"))
+        for name in self.server_settings:
+            key = name if "." in name else normalize_name(name)
+            if "." in name:
+                self.server_settings.require_known(name, sources)
+            if sources.get(key) == "command line":
+                self.server_settings.confirm(name)
 
     def _create_schema(self) -> None:
         self._require_valid_url()

@@ -10,9 +10,11 @@ from typing import Any, ClassVar, Final
 from dscheck.recording.processes import find_free_port, run_setup_command
 from dscheck.recording.systems.databases.postgres import Postgres
 from dscheck.recording.systems.databases.sql import SqlSession
+from dscheck.recording.systems.server_settings import normalize_name
 
-_BEGIN: Final = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL synchronous_commit ="
+_PLAIN_BEGIN: Final = "BEGIN ISOLATION LEVEL REPEATABLE READ"
 """Replicas support no level stronger than repeatable read."""
+_BEGIN: Final = f"{_PLAIN_BEGIN}; SET LOCAL synchronous_commit ="
 
 
 class Replicated(Postgres):
@@ -89,6 +91,13 @@ class ReplicaSession(SqlSession):
 
     def _connect(self) -> Any:
         return self.database.connect(self._node)
+
+    def begin(self) -> None:
+        """Begin a transaction. The user's `synchronous_commit` overrides that of the level."""
+        if "synchronous_commit" in map(normalize_name, self.database.server_settings):
+            self.run(_PLAIN_BEGIN)
+        else:
+            super().begin()
 
     def _swap_nodes(self) -> None:
         active = self._node, self._connection, self._cursor

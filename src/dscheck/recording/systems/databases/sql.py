@@ -53,7 +53,9 @@ class Database(System):
     def at_level(self, level: str) -> AbstractContextManager[Self]:
         """Return a context manager for this database at another level, on the same server if possible."""
         if not self.shares_tables:
-            return self.started(level, self.url, program=self._chosen_program)
+            # only if there are any, because a user's `started` may not take them
+            options: dict[str, Any] = {"settings": self.server_settings} if self.server_settings else {}
+            return self.started(level, self.url, program=self._chosen_program, **options)
         other = copy(self)
         other.level = type(self)(self.folder, level).level
         return nullcontext(other)

@@ -3,11 +3,20 @@
 from __future__ import annotations
 
 import sqlite3
+from contextlib import closing
 from typing import Any, ClassVar, Final
 
 from dscheck.recording.systems.databases.sql import Database
+from dscheck.recording.systems.server_settings import SettingRules
 
 _LOCK_TIMEOUT_SECONDS: Final = 1.0
+_KEYWORDS: Final = {
+    "synchronous": {"normal": 1, "full": 2, "extra": 3},
+    "temp_store": {"default": 0, "file": 1, "memory": 2},
+    "auto_vacuum": {"none": 0, "full": 1, "incremental": 2},
+    "secure_delete": {"fast": 2},
+}
+"""The pragmas that take a keyword, but report a number."""
 
 
 class Sqlite(Database):
@@ -23,13 +32,25 @@ class Sqlite(Database):
         "journal-immediate": "BEGIN IMMEDIATE",
     }
     mark = "?"
+    _setting_rules = SettingRules(reserved="heap_limit$|^query_only$", set_by_level="^read_uncommitted$")
 
     def start(self) -> None:
         """Set the journal mode now, because that needs a lock that is unavailable once clients run."""
         journal = "DELETE" if self.level.startswith("journal") else "WAL"
-        connection = self.connect()
-        connection.execute(f"PRAGMA journal_mode = {journal}")
-        connection.close()
+        with closing(sqlite3.connect(":memory:")) as connection:
+            pragmas = [name for (name,) in connection.execute("PRAGMA pragma_list")]
+        for name in self.server_settings:
+            self.server_settings.require_known(name, pragmas)
+        with self.explain_errors(), closing(self.connect()) as connection:
+            if "journal_mode" not in self.server_settings:
+                connection.execute(f"PRAGMA journal_mode = {journal}")
+
+    def _confirm_server_settings(self) -> None:
+        """SQLite ignores a value that it does not understand."""
+        for name, value in self.server_settings.items():
+            if rows := self.run_once(f"PRAGMA {name}"):
+                number = _KEYWORDS.get(name, {}).get(value.lower(), value)
+                self.server_settings.confirm_value(name, rows[0][0], number)
 
     def connect(self) -> Any:
         connection = sqlite3.connect(
@@ -39,6 +60,9 @@ class Sqlite(Database):
             check_same_thread=False,
         )
         connection.execute("PRAGMA synchronous = OFF")  # there are no power faults for SQLite
+        for name, value in self.server_settings.items():
+            literal = value.replace("'", "''")  # a pragma takes no parameters
+            connection.execute(f"PRAGMA {name} = '{literal}'")
         return connection
 
     def version(self) -> str:

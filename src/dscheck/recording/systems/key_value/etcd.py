@@ -20,6 +20,7 @@ from dscheck.recording.systems.key_value.etcd_gateway import (
 )
 from dscheck.recording.systems.key_value.etcd_keys import EtcdKeys
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
 
 _ELEMENT_PREFIX: Final = "element "
@@ -40,6 +41,11 @@ class Etcd(System):
     election_seconds = 3.0
     advertises = True
     server_program = Program("etcd", "etcd-server", "etcd")
+    _setting_rules = SettingRules(
+        reserved="^(name|version|log_outputs?|force_new_cluster|initial_cluster(_state)?|enable_grpc_gateway)$"
+        "|discovery|proxy|tracing|cert",
+        has_flags=True,
+    )
     key_space: EtcdKeys | None = None
     """The keys and leases of this run, on a user's server."""
 
@@ -71,10 +77,12 @@ class Etcd(System):
                 "election-timeout": 500,
                 "logger": "zap",
                 "log-outputs": "stderr",
+                **self.server_settings,
             }
             command = [str(etcd), *(f"--{option}={value}" for option, value in options.items())]
             self.servers.append(Server(command, self.folder / f"{name}.log", host=host))
         self.launch()
+        self.server_settings.confirm(*self.server_settings)  # etcd refuses unknown flags and invalid values
 
     def stop(self) -> None:
         if self.key_space:

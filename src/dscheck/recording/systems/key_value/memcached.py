@@ -4,14 +4,30 @@ from __future__ import annotations
 
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules, parse_value
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
+
+_OPTIONS: Final = {
+    "memory-limit": "maxbytes",
+    "conn-limit": "maxconns",
+    "threads": "num_threads",
+    "max-reqs-per-event": "reqs_per_event",
+    "listen-backlog": "tcp_backlog",
+    "max-item-size": "item_size_max",
+    "slab-growth-factor": "growth_factor",
+    "slab-min-size": "chunk_size",
+}
+"""The options that a user may set, with their names in `stats settings`."""
+_FLAGS: Final = ("disable-evictions", "disable-cas")
+_EXTENDED: Final = "extended"
+"""The option whose value is a list of further options."""
 
 
 class Memcached(System):
@@ -21,6 +37,7 @@ class Memcached(System):
     levels: ClassVar = {"memory": ""}
     offers = ("registers",)
     server_program = Program("memcached", "memcached", "memcached")
+    _setting_rules = SettingRules(has_flags=True)
 
     def start(self) -> None:
         [host] = self.network.hosts
@@ -33,8 +50,30 @@ class Memcached(System):
         }
         server = self.find_server()
         command: list[str | Path] = [server, *(f"--{name}={value}" for name, value in options.items())]
+        command += map(self._format_setting, self.server_settings)
         self.servers.append(Server(command, self.folder / "memcached.log", host=host))
         self.restart()
+
+    def _format_setting(self, name: str) -> str:
+        value, supported = self.server_settings[name], (*_OPTIONS, *_FLAGS, _EXTENDED)
+        if name not in supported:  # memcached would take `--lis` for `--listen`
+            raise self.server_settings.refuse(name, f"dscheck can set only {', '.join(supported)}")
+        if name in _FLAGS and parse_value(value) != 1:
+            raise self.server_settings.refuse(name, "it is a flag; give it without a value, or remove it")
+        return f"--{name}" if name in _FLAGS else f"--{name}={value}"
+
+    def _confirm_server_settings(self) -> None:
+        """memcached reads a malformed number as 0."""
+        with closing(self.session()) as session:
+            actual, words = {}, session.run("stats settings")
+            while words != ["END"]:
+                actual[words[1]] = words[-1]
+                words = session._read_line().split()
+        actual["maxbytes"] = str(int(actual["maxbytes"]) >> 20)  # the option is in megabytes
+        for name in self.server_settings:
+            if name in _OPTIONS:
+                self.server_settings.confirm_value(name, actual[_OPTIONS[name]])
+        self.server_settings.confirm(*_FLAGS)
 
     def session(self, client: int = 0) -> MemcachedSession:
         return MemcachedSession(self.network.hosts[0], self.ports[0])

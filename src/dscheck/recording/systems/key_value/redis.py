@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable
 from contextlib import closing, suppress
@@ -17,9 +18,16 @@ from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys, describe_server
 from dscheck.recording.systems.key_value.resp import ErrorReply, RespConnection
 from dscheck.recording.systems.programs import Program
+from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import NoEffect, System, open_connection
 
 _PROGRAM: Final = Program("redis-server", "redis-server", "Redis")
+_SENTINEL_SETTINGS: Final = {
+    "down-after-milliseconds": "1000",
+    "failover-timeout": "3000",
+    "parallel-syncs": "1",
+}
+"""The settings that go to the sentinels, with dscheck's values."""
 _SET_KEY: Final = "elements"
 _CAS_SCRIPT: Final = """
 if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
@@ -63,6 +71,10 @@ class Redis(System):
     _primary = 0
     """The node that dscheck last made the primary."""
     server_program = _PROGRAM
+    _setting_rules = SettingRules(
+        reserved="^(bind|unixsocket|cluster_|rdma)|announce|^(include|loadmodule|daemonize|supervised|sentinel"
+        "|replicaof|slaveof|protected_mode|user|requirepass|(master|primary)(auth|user)|appenddirname)$"
+    )
     key_space: RedisKeys | None = None
     """The keys of this run, on a user's server."""
 
@@ -76,6 +88,7 @@ class Redis(System):
         for node, host in enumerate(hosts):
             syncs = "everysec" if self.syncs else "no"
             settings = ["appendonly yes", f"appendfsync {syncs}", "repl-diskless-sync-delay 0"]
+            settings += [_format_setting(name, self.server_settings[name]) for name in self._list_settings()]
             if node:
                 settings.append("replicaof {} {}".format(*self._primary_address))
             server = self.create_server(
@@ -83,6 +96,17 @@ class Redis(System):
             )
             self.servers.append(server)
         self.launch()
+
+    def _list_settings(self) -> list[str]:
+        """Return the names of the user's settings for the Redis servers."""
+        return list(self.server_settings)
+
+    def _confirm_server_settings(self) -> None:
+        """Redis refuses unknown names and invalid values, but ignores the names of former releases."""
+        for name in self._list_settings():
+            if _try_command(self.connect_locally, 0, "CONFIG", "GET", name) == []:
+                raise self.server_settings.refuse(name, "this release ignores it; remove it")
+        self.server_settings.confirm(*self.server_settings)
 
     def _reserve_keys(self) -> None:
         self.key_space = RedisKeys(self.url, self.schema_name)
@@ -202,11 +226,10 @@ class Sentinel(Redis):
         super().start()
         hosts = self.network.hosts
         self._sentinel_ports = [find_free_port() for _ in hosts]
-        settings = (
-            "sentinel monitor primary {} {} {}".format(*self._primary_address, len(hosts) // 2 + 1),
-            "sentinel down-after-milliseconds primary 1000",
-            "sentinel failover-timeout primary 3000",
-        )
+        quorum = self._read_number("quorum", str(len(hosts) // 2 + 1))
+        settings = ["sentinel monitor primary {} {} {}".format(*self._primary_address, quorum)]
+        for name, default in _SENTINEL_SETTINGS.items():
+            settings.append(f"sentinel {name} primary {self._read_number(name, default)}")
         for node, host in enumerate(hosts):
             name = f"sentinel-{node + 1}"
             self._sentinels.append(
@@ -215,6 +238,16 @@ class Sentinel(Redis):
             self._sentinels[-1].start()
             self._sentinels[-1].wait_until(partial(self._try_speed_up, node))
         self._sentinels[0].wait_until(lambda: self.leader() is not None)
+
+    def _list_settings(self) -> list[str]:
+        return [name for name in self.server_settings if name not in ("quorum", *_SENTINEL_SETTINGS)]
+
+    def _read_number(self, name: str, default: str) -> str:
+        """Return a setting of the sentinels, which would read "5s" as 5 milliseconds."""
+        value = self.server_settings.get(name, default)
+        if not re.fullmatch("[0-9]{1,9}", value):
+            raise self.server_settings.refuse(name, "write a whole number, without a unit")
+        return value
 
     def _try_speed_up(self, node: int) -> bool:
         """Make a sentinel poll and publish twice a second, if it supports that.
@@ -250,6 +283,11 @@ class Sentinel(Redis):
         for sentinel in self._sentinels:
             sentinel.kill()
         super().stop()
+
+
+def _format_setting(name: str, value: str) -> str:
+    """Return a line of a configuration file. Each word is an argument, as in `save=60 100`."""
+    return " ".join([name, *(json.dumps(word, ensure_ascii=False) for word in value.split() or [""])])
 
 
 def _try_command(connect: Callable[[int], RespConnection], node: int, *words: str) -> Any:

@@ -5,11 +5,14 @@ from __future__ import annotations
 import re
 import struct
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, ClassVar, Final
+from zipfile import ZipFile
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, build_java_command, find_free_port, find_program
 from dscheck.recording.systems.invalid import mark_invalid
+from dscheck.recording.systems.server_settings import SettingRules, format_properties
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
 
 _JAR_FOLDER: Final = "usr/share/java"
@@ -23,6 +26,13 @@ _SETTINGS: Final = {
     "maxClientCnxns": 0,
     "admin.enableServer": "false",
 }
+_NUMBERS: Final = (
+    *("tickTime", "initLimit", "syncLimit", "connectToLearnerMasterLimit", "maxClientCnxns"),
+    *("minSessionTimeout", "maxSessionTimeout", "autopurge.snapRetainCount", "autopurge.purgeInterval"),
+)
+"""The keys of the configuration file whose values ZooKeeper checks."""
+_SWITCHES: Final = ("localSessionsEnabled", "localSessionsUpgradingEnabled", "syncEnabled")
+"""The other keys of the file. ZooKeeper turns any further key into a Java property `zookeeper.KEY`."""
 _SET_PATH: Final = "/elements"
 
 
@@ -32,6 +42,7 @@ class ZooKeeper(System):
     name = "zookeeper"
     levels: ClassVar = dict.fromkeys(("local", "synced"), "")
     sizes = range(1, 10)
+    _setting_rules = SettingRules(reserved="^(server_|admin_|4lw|jmx|metricsprovider)|listenonall|factory$")
 
     def start(self) -> None:
         hosts = self.network.hosts
@@ -39,6 +50,7 @@ class ZooKeeper(System):
             find_program(f"{name}.jar", _JAR_FOLDER, package="zookeeper")
             for name in ("zookeeper", "slf4j-simple")
         ]
+        self._require_known_settings(jars[0])
         self.ports = [find_free_port() for _ in hosts]
         peers = [f"{host.address}:{find_free_port()}:{find_free_port()}" for host in hosts]
         members = {f"server.{number}": peer for number, peer in enumerate(peers, 1)} if peers[1:] else {}
@@ -46,13 +58,23 @@ class ZooKeeper(System):
             folder = self.folder / f"node-{number}"
             folder.mkdir()
             node_settings = {"dataDir": folder, "clientPort": port, "clientPortAddress": host.address}
-            lines = [f"{name}={value}\n" for name, value in (_SETTINGS | node_settings | members).items()]
-            (folder / "settings").write_text("".join(lines), "utf-8")
+            settings = {**_SETTINGS, **node_settings, **members, **self.server_settings}
+            (folder / "settings").write_text(format_properties(settings), "utf-8")
             (folder / "myid").write_text(str(number), "utf-8")
-            syncs = f"-Dzookeeper.forceSync={'yes' if self.syncs else 'no'}"
-            command = [*build_java_command(*jars), syncs, _MAIN_CLASS, folder / "settings"]
+            properties = {"forceSync": "yes" if self.syncs else "no", **self.server_settings}
+            options = [f"-Dzookeeper.{name}={value}" for name, value in properties.items()]
+            command = [*build_java_command(*jars), *options, _MAIN_CLASS, folder / "settings"]
             self.servers.append(Server(command, self.folder / f"node-{number}.log", host=host))
         self.launch()
+        self.server_settings.confirm("forceSync", *_NUMBERS)
+
+    def _require_known_settings(self, jar: Path) -> None:
+        """ZooKeeper ignores unknown names and cannot list its properties, so they are found in its code."""
+        known = {*_NUMBERS, *_SWITCHES, *_list_properties(jar)} if self.server_settings else set()
+        for name, value in self.server_settings.items():
+            self.server_settings.require_known(name, known)
+            if name in ("forceSync", "leaderServes", "skipACL") and value not in ("yes", "no"):
+                raise self.server_settings.refuse(name, "ZooKeeper understands only yes and no")
 
     def session(self, client: int = 0) -> ZooKeeperSession:
         node = client % len(self.ports)
@@ -79,6 +101,14 @@ class ZooKeeper(System):
             return 0 if modes[0] else None
         is_healthy = sorted(modes) == ["follower"] * (len(modes) - 1) + ["leader"]
         return modes.index("leader") if is_healthy else None
+
+
+def _list_properties(jar: Path) -> list[str]:
+    """Return each NAME for which a class has the string constant `zookeeper.NAME`."""
+    with ZipFile(jar) as archive:
+        code = b"".join(archive.read(name) for name in archive.namelist() if name.endswith(".class"))
+    # a constant is the tag 1, a length of two bytes, and the text
+    return [name.decode() for name in re.findall(rb"(?s)\x01\x00.zookeeper\.([\w.]+)", code)]
 
 
 _OPCODES: Final = {"create": 1, "getData": 4, "setData": 5, "getChildren": 8, "sync": 9}

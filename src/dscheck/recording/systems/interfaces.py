@@ -1,0 +1,49 @@
+"""The interfaces that a system `offers`: the workloads that use each, and what they need from a session."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.errors import DscheckError
+
+
+class Interface(NamedTuple):
+    """A group of operations that built-in workloads use."""
+
+    workloads: tuple[str, ...]
+    """The first is the default."""
+    methods: tuple[str, ...]
+    """The methods that a subclass of `Session` must define."""
+
+
+INTERFACES: Final = {
+    "registers": Interface(("cas", "read-your-writes", "counter", "unique-ids"), ("read", "write", "cas")),
+    "set": Interface(("set",), ("add", "elements")),
+    "queue": Interface(("queue",), ("enqueue", "dequeue")),
+    "log": Interface(("log",), ("send", "poll")),
+    "leases": Interface(("lease",), ("lend", "give_back")),
+    "SQL": Interface(("append",), ()),
+}
+
+
+class MissingMethodError(DscheckError, NotImplementedError):
+    """A user's system or session lacks a method that the run needs."""
+
+
+class OfferedWorkload:
+    """A class attribute: the default workload of the first of `INTERFACES` that the system offers."""
+
+    def __get__(self, instance: object, owner: Any) -> str:
+        offered = (interface for name, interface in INTERFACES.items() if name in owner.offers)
+        return next(offered, INTERFACES["registers"]).workloads[0]
+
+
+def find_interface(method: str) -> Interface | None:
+    """Return the interface that a method of `Session` belongs to."""
+    return next((interface for interface in INTERFACES.values() if method in interface.methods), None)
+
+
+def describe_workloads(interface: Interface) -> str:
+    """Return a phrase such as "the workload queue"."""
+    noun = "workload" if len(interface.workloads) == 1 else "workloads"
+    return f"the {noun} {', '.join(interface.workloads)}"
