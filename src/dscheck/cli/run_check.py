@@ -14,11 +14,14 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
+from dscheck.consistency.durability.check import Durability, check_durability
+from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import INTERRUPT_REASON, mark_unchecked
 from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
+from dscheck.consistency.request import Request
 from dscheck.consistency.verification import CRASH_FREE, Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, WHOLE_FINAL_READS, History
 from dscheck.histories.reading import read
 from dscheck.recording.systems.system import System
 
@@ -27,7 +30,7 @@ _SECONDS_PER_OPERATION: Final = 0.01
 """The default time limit allows for far more than any check needs, except for an exponential search."""
 _SIDE_SECONDS: Final = 5.0
 _SIDE_SECONDS_PER_OPERATION: Final = 0.001
-"""The separate time limit of the levels that were not requested."""
+"""The separate time limit of the levels that do not determine the verdict."""
 
 
 def validate_level_names(system: type[System], workload_level: str) -> None:
@@ -62,19 +65,37 @@ def check_run(
     """
     history = read(path)
     limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
+    durability = _check_durability(history, workload_level or find_consistency_name(system, level))
+    if durability.violation:  # it decides the verdict
+        limit = min(limit, _choose_side_limit(history))
+    history = replace(history, hints={**history.hints, WHOLE_FINAL_READS: False})  # not again in each check
     if workload_level:
         result = verify(history, consistency=[workload_level], time=limit)
     else:
         result = _check_level(history, system, level, limit)
+    result = durability.add_to(result)
+    if not workload_level and result.verdict is not Verdict.VIOLATED:
+        result = _include_divergence(result, history, limit)
     if result.verdict is Verdict.UNDECIDED and result.seconds >= limit:
         remark = f"the time limit of {round(limit, 2):g} s was reached: raise --time, or use `dscheck verify`"
         result = replace(result, remarks=(*result.remarks, remark))
     return result
 
 
+def _check_durability(history: History, name: str | None) -> Durability:
+    """`record` marks final reads only if they are complete."""
+    if history.final is None:
+        return Durability()
+    return check_durability(interpret(history, Request()), [resolve(name or "linearizable")[0]])
+
+
+def _choose_side_limit(history: History) -> float:
+    return _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history)
+
+
 def _check_level(history: History, system: type[System], level: str, limit: float) -> Verification:
     """Check the default levels within a short time of their own, and then what the verdict still needs."""
-    short_limit = min(limit, _SIDE_SECONDS + _SIDE_SECONDS_PER_OPERATION * len(history))
+    short_limit = min(limit, _choose_side_limit(history))
     name = find_consistency_name(system, level)
     if name is None:
         reason = f"{system.name}'s {level!r} names no consistency level"
@@ -91,8 +112,6 @@ def _check_level(history: History, system: type[System], level: str, limit: floa
     further = get_data_type(result.datatype).list_further_levels(requested)
     for other in further:
         result = _include_level(result, history, other, limit, is_cut_short=is_cut_short)
-    if (diverged := _find_lost_writes(result, history, requested, limit)) is not None:
-        result, further = diverged, (*further, "eventual")
     return replace(
         result,
         requested_levels=tuple(dict.fromkeys((requested, *further))),
@@ -100,22 +119,20 @@ def _check_level(history: History, system: type[System], level: str, limit: floa
     )
 
 
-def _find_lost_writes(
-    result: Verification, history: History, requested: str, limit: float
-) -> Verification | None:
-    """Return `result` plus the level `eventual` if the final reads after a fault violate it; else None.
-
-    A level without real time, such as serializability, can order those reads before the lost writes.
-    """
+def _include_divergence(result: Verification, history: History, limit: float) -> Verification:
+    """Add the level `eventual` if the final reads of several nodes violate it after a fault."""
     if history.final is None or not history.events or result.abort_reason:
-        return None
-    if result.level_result(requested).verdict is Verdict.VIOLATED:
-        return None
+        return result
+    if len(set(history.process[history.final & (history.outcome == OK)].tolist())) < 2:
+        return result
+    if {"linearizable", "strict-serializable"}.intersection(result.strongest_satisfied):
+        return result
     with suppress(DscheckError):  # `eventual` may not apply to the data type
         extended = _include_level(result, history, "eventual", limit)
         if extended.level_result("eventual").verdict is Verdict.VIOLATED:
-            return extended
-    return None
+            levels = (*result.requested_levels, "eventual")
+            return replace(extended, requested_levels=levels, remarks=result.remarks)
+    return result
 
 
 def find_consistency_name(system: type[System], level: str) -> str | None:

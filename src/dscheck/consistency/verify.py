@@ -28,6 +28,7 @@ from dscheck.consistency.checked_results import check_with_needed_results
 from dscheck.consistency.checks import HistoryChecks
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
+from dscheck.consistency.durability.check import include_durability
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.interpretation.passes import Interpretation, has_undeclared_functions, interpret
 from dscheck.consistency.level_result import (
@@ -211,7 +212,7 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
     if state.decisions.datatype == "kv":
         results = add_model_advice(state.history, results)
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
-    return _build_result(state, checks, results, account)
+    return include_durability(state, _build_result(state, checks, results, account))
 
 
 def _build_result(

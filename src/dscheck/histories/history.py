@@ -21,6 +21,9 @@ NODE_FAILURES: Final = "node_failures"
 FINDINGS: Final = "findings"
 """The hint that lists each `Finding` of a recorded run."""
 
+WHOLE_FINAL_READS: Final = "whole_final_reads"
+"""The hint behind `Metadata.has_whole_final_reads`."""
+
 NOT_VERSIONED: Final = "not read as a versioned-kv"
 """The start of the warning that says why the table of a store has no `History.versioned`."""
 
@@ -63,6 +66,10 @@ class Metadata(NamedTuple):
     """Whether each process with marked polls reads the log from its beginning."""
     node_failures: tuple[NodeFailure, ...] = ()
     findings: tuple[Finding, ...] = ()
+    has_whole_final_reads: bool = False
+    """Whether the marked reads are meant to cover every key, so that they must show every write."""
+    promised_level: str = ""
+    """The level that a recorded run asked for, with or without the name of the system."""
 
     @classmethod
     def from_hints(cls, hints: Mapping[str, Any]) -> Metadata:
@@ -77,6 +84,8 @@ class Metadata(NamedTuple):
             allows_negative_balances=bool(hints.get("negative_balances")),
             suspected_time_unit=hints.get("looks_like"),
             has_whole_final_polls=bool(hints.get("whole_final_polls")),
+            has_whole_final_reads=bool(hints.get(WHOLE_FINAL_READS)),
+            promised_level=str(hints.get("promised_level") or ""),
             node_failures=tuple(map(NodeFailure._make, hints.get(NODE_FAILURES, ()))),
             findings=tuple(map(Finding._make, hints.get(FINDINGS, ()))),
         )

@@ -20,7 +20,7 @@ from dscheck.common.files import create_folder
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
-from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
 from dscheck.recording.accounting import Evidence, build_initial_header, store_account
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
@@ -203,6 +203,12 @@ class Run:
         recovery = Recovery(database, evidence, self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS)
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
         header = self.workload._build_header(database, has_faults=bool(self.faults))
+        level = self.workload.verify_level or database.consistency_names.get(database.level)
+        hints = {
+            WHOLE_FINAL_READS: evidence.has_final_read and is_built_in(self.workload.finish),
+            "promised_level": level or f"{database.name}:{database.level}",
+        }
+        header = {**header, "hints": {**hints, **header.get("hints", {})}}
         recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(header))
         nemesis = Nemesis(self.faults, database, recorder, evidence, recovery, Random(self.seed), report)
         try:

@@ -24,7 +24,7 @@ _READ_ONLY_FUNCTIONS: Final = list_names(
     lambda one: one.may_find_nothing and not one.takes_element, synonyms=False
 )
 """They write nothing to the database: the position of a log's consumer is kept by the client."""
-_FINAL_FUNCTIONS: Final = (*_READ_ONLY_FUNCTIONS, "dequeue", "zrange")
+_FINAL_FUNCTIONS: Final = (*_READ_ONLY_FUNCTIONS, "dequeue", "range")
 """The functions that can be marked as final reads."""
 _STEP_NAMES: Final = {"r": "read", "w": "write"}
 _CType = TypeVar("_CType", bound=c_int64 | Structure)

@@ -14,7 +14,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.encoding import parse_fraction
 from dscheck.histories.formats.json_names import scan_fields
 from dscheck.histories.formats.native.writing import VERSION
-from dscheck.histories.history import FINDINGS, NODE_FAILURES
+from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS
 from dscheck.histories.sources.files import read_chunks
 from dscheck.histories.stored_readings import VALUE_FIELDS, Change, StoredAlternative, StoredDoubts
 
@@ -58,6 +58,8 @@ _HINTS: Final = (
     "values_as_arguments",
     "permits",
     "whole_final_polls",
+    WHOLE_FINAL_READS,
+    "promised_level",
     NODE_FAILURES,
     FINDINGS,
 )

@@ -1,0 +1,269 @@
+"""The state of a history as independent cells, each of which is either a register or a sum.
+
+A key of a store is a register. So is the presence of one element in a list or a set: an add writes True, and
+a removal False. A counter, the balance of an account and the total of its payments are sums.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
+from dscheck.histories.history import FAIL, MICRO_KINDS, OK, History
+from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
+from dscheck.specifications.counter import CHANGES
+from dscheck.specifications.equality import typed_key
+from dscheck.specifications.versioned_kv.calls import expand_argument
+
+UNSEEN: Final = object()
+"""The result of a read that shows a key to exist, but not its value."""
+
+
+class Access(NamedTuple):
+    row: int
+    value: Any
+    """What was read or written; for a write to a sum, the amount."""
+
+
+@dataclass(slots=True)
+class Cell:
+    """The accesses to one cell, in the order of their rows."""
+
+    key: Any
+    initial: Any
+    is_sum: bool = False
+    element: tuple[Any, ...] = ()
+    """The element, if the cell is its presence in the collection `key`."""
+    writes: list[Access] = field(default_factory=list)
+    """The writes that did not fail."""
+    reads: list[Access] = field(default_factory=list)
+    """The successful reads. Of a collection or an account, only the final ones."""
+
+
+class _Step(NamedTuple):
+    """A call that did not fail, or one step of such a transaction."""
+
+    row: int
+    function: str
+    key: Any
+    argument: Any
+    result: Any
+    is_ok: bool
+    is_final: bool
+
+
+class _NotUnderstoodError(Exception):
+    """A call may change the state in a way that the cells do not describe."""
+
+
+def list_cells(history: History, datatype: str) -> list[Cell]:
+    """Return the cells of an interpreted history with final marks; none if its calls do not fit any."""
+    split = _SPLITTERS.get(datatype)
+    if split is None or (history.micro is not None and split not in (_split_registers, _split_collections)):
+        return []
+    steps = _iter_steps(history, skips_early_reads=split in (_split_collections, _split_bank))
+    try:
+        return list(split(steps, history.metadata.initial))
+    except _NotUnderstoodError:
+        return []
+
+
+def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]:
+    """Yield the steps. Reads of whole collections are long, so all but the final ones can be skipped."""
+    assert history.final is not None
+    micro, decode = history.micro, history.values.value
+    columns: tuple[npt.NDArray[Any], ...]
+    if micro is None:
+        rows, names = np.arange(len(history)), history.functions
+        columns = (history.function, history.key, history.argument, history.result)
+    else:
+        rows, names = micro.owners(), MICRO_KINDS
+        columns = (micro.kind, micro.key, micro.value, micro.value)
+    every = [column.tolist() for column in (rows, history.outcome[rows], history.final[rows], *columns)]
+    for row, outcome, is_final, number, key, argument, result in zip(*every, strict=True):
+        function = names[number]
+        is_read = function in _READS
+        if outcome == FAIL or (is_read and (outcome != OK or (skips_early_reads and not is_final))):
+            continue
+        yield _Step(row, function, decode(key), decode(argument), decode(result), outcome == OK, is_final)
+
+
+def _group_by_key(steps: Iterable[_Step]) -> Iterator[tuple[Any, list[_Step]]]:
+    groups = defaultdict(list)
+    for step in steps:
+        groups[typed_key(step.key)].append(step)
+    return ((group[0].key, group) for group in groups.values())
+
+
+def _split_registers(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    for key, group in _group_by_key(steps):
+        cell = Cell(key, initial)
+        for step in group:
+            if step.function in READS:
+                cell.reads.append(Access(step.row, step.result))
+            elif step.function == CAS:
+                if step.result is not False:
+                    cell.writes.append(Access(step.row, step.argument[1]))
+            elif step.function in OVERWRITES:
+                cell.writes.append(Access(step.row, None if step.function == "delete" else step.argument))
+            else:
+                raise _NotUnderstoodError
+        yield cell
+
+
+def _split_collections(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    """Split lists, sets and sorted sets. The order of the elements is left to the levels."""
+    initial_elements = set(map(typed_key, initial or ()))
+    for key, group in _group_by_key(steps):
+        cells: dict[Any, Cell] = {}
+        for step in group:
+            if step.function in _READS:
+                continue
+            if step.function not in (*_ADDS, *_REMOVALS):
+                raise _NotUnderstoodError
+            element = step.argument[0] if step.function == "zincrby" else step.argument
+            if (name := typed_key(element)) not in cells:
+                cells[name] = Cell(key, name in initial_elements, element=(element,))
+            cells[name].writes.append(Access(step.row, step.function in _ADDS))
+        for read in filter(_reads_all_elements, group):
+            present = set(map(typed_key, read.result or ()))
+            for name, cell in cells.items():
+                cell.reads.append(Access(read.row, name in present))
+        yield from cells.values()
+
+
+def _reads_all_elements(step: _Step) -> bool:
+    is_whole = step.function in READS or (step.function == "zrange" and step.argument == (0, -1))
+    return step.is_final and is_whole and isinstance(step.result, tuple | frozenset | None)
+
+
+def _split_counters(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    for key, group in _group_by_key(steps):
+        cell = _start_sum(key, initial, group)
+        for step in group:
+            if step.function in CHANGES:
+                amount = _require_integer(1 if step.argument is None else step.argument)
+                cell.writes.append(Access(step.row, -amount if step.function == "dec" else amount))
+            elif step.function not in READS:
+                raise _NotUnderstoodError
+        yield cell
+
+
+def _split_payments(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    """A payment counts once, from its first acknowledgement, however often it was repeated."""
+    for key, group in _group_by_key(steps):
+        payments: dict[Any, Access] = {}
+        for step in sorted(group, key=lambda step: not step.is_ok):
+            if step.function == "pay" and step.result is not False:
+                payment, amount = step.argument
+                if payments.setdefault(typed_key(payment), Access(step.row, amount)).value != amount:
+                    raise _NotUnderstoodError
+                _require_integer(amount)
+        cell = _start_sum(key, initial, group)
+        cell.writes += sorted(payments.values())
+        yield cell
+
+
+def _start_sum(key: Any, initial: Any, steps: Iterable[_Step]) -> Cell:
+    reads = [Access(one.row, _require_integer(one.result or 0)) for one in steps if one.function in READS]
+    return Cell(key, _require_integer(initial or 0), is_sum=True, reads=reads)
+
+
+def _split_bank(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    cells = {
+        account_name(account): Cell(account, _require_integer(balance), is_sum=True)
+        for account, balance in (parse_balances(initial) or {}).items()
+    }
+    for step in steps:
+        if step.function == "transfer" and step.result is not False:
+            source, target, amount = parse_transfer(step.argument)
+            if step.key is not None or source not in cells or target not in cells:
+                raise _NotUnderstoodError
+            cells[source].writes.append(Access(step.row, -_require_integer(amount)))
+            cells[target].writes.append(Access(step.row, amount))
+        elif step.is_final:
+            for account, balance in (parse_balances(step.result) or {}).items():
+                if cell := cells.get(account_name(account)):
+                    cell.reads.append(Access(step.row, _require_integer(balance)))
+    yield from cells.values()
+
+
+def _require_integer(value: Any) -> int:
+    if type(value) is not int:
+        raise _NotUnderstoodError
+    return value
+
+
+def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
+    """Split a versioned-kv whose keys are strings, and change only by their own puts and deletes."""
+    cells: dict[str, Cell] = {}
+    listings = []
+    for step in steps:
+        argument = expand_argument(step.function, step.argument, step.key)
+        if step.function == "watch" or "at" in argument:
+            continue
+        if step.function == "range":
+            listings += [(step, argument)] if step.is_final else []
+            continue
+        key, result = argument.get("key"), {} if step.result is None else step.result
+        is_plain = step.function in ("get", "put", "delete") and argument.keys().isdisjoint(("ttl", "lease"))
+        if not (is_plain and isinstance(key, str) and isinstance(result, Mapping)) or initial is not None:
+            raise _NotUnderstoodError
+        cell = cells.setdefault(key, Cell(key, None))
+        if step.function == "get":
+            cell.reads.append(Access(step.row, _get_value(result)))
+        elif result.get("succeeded", True) is True and "error" not in result:
+            value = argument.get("value", UNSEEN) if step.function == "put" else None
+            cell.writes.append(Access(step.row, value))
+        elif result.get("succeeded") == "unknown":
+            raise _NotUnderstoodError
+    keys = sorted(cells)
+    for step, selection in listings:
+        for key in _list_absent_keys(step.result, selection, keys):
+            cells[key].reads.append(Access(step.row, None))
+        for entry in step.result["entries"]:
+            if "value" in entry and entry["key"] in cells:
+                cells[entry["key"]].reads.append(Access(step.row, entry["value"]))
+    yield from cells.values()
+
+
+def _get_value(entry: Mapping[str, Any]) -> Any:
+    return entry.get("value", None if entry.get("exists") is False else UNSEEN)
+
+
+def _list_absent_keys(page: Any, selection: Mapping[str, Any], keys: list[str]) -> Iterator[str]:
+    """Yield those of the sorted keys that one page of a listing would have if they existed."""
+    entries = page.get("entries") if isinstance(page, Mapping) else None
+    if entries is None or not all(isinstance(entry, Mapping) for entry in entries):
+        raise _NotUnderstoodError
+    if not selection.keys().isdisjoint(("key", "keys")):
+        raise _NotUnderstoodError
+    listed, prefix = {entry["key"] for entry in entries}, selection.get("prefix") or ""
+    end = selection.get("end")
+    if page.get("more", 0 < (selection.get("limit") or 0) <= len(entries)):
+        end = max(listed, default="")
+    for index in range(bisect_left(keys, max(prefix, selection.get("start") or "")), len(keys)):
+        if not keys[index].startswith(prefix) or (end is not None and keys[index] >= end):
+            return
+        if keys[index] not in listed:
+            yield keys[index]
+
+
+_ADDS: Final = ("append", "add", "zincrby")
+_REMOVALS: Final = ("remove", "zrem")
+_READS: Final = READS | {"contains", "range", "zrange"}
+_SPLITTERS: Final[Mapping[str, Callable[[Iterable[_Step], Any], Iterable[Cell]]]] = {
+    **dict.fromkeys(("register", "cas-register", "rw-register"), _split_registers),
+    **dict.fromkeys(("list-append", "set", "sorted-set"), _split_collections),
+    "counter": _split_counters,
+    "payments": _split_payments,
+    "bank": _split_bank,
+    "versioned-kv": _split_store,
+}

@@ -1,0 +1,213 @@
+"""The verdict on durability: the final reads must account for every acknowledged write.
+
+A level without real time, such as serializability, can order the final reads before a write that a crash has
+lost. So a history whose final reads are complete must also be `durable`. Like `crash-free`, that is listed
+among the levels only if it is violated.
+
+A missing write may only be late. It counts as lost if every final read of its key lacks it, and it is *due*:
+a fault has ended since it began, or the system has had ample time to show it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from dscheck.common.account import Account, Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Limits
+from dscheck.common.verdict import Verdict
+from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.definitions.implications import implies
+from dscheck.consistency.durability.cells import Cell, list_cells
+from dscheck.consistency.durability.losses import Loss, LossFinder
+from dscheck.consistency.interpretation.passes import Interpretation
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
+from dscheck.consistency.levels import IMPLICATIONS, resolve
+from dscheck.consistency.operation_formatting import format_size, format_value
+from dscheck.consistency.verification import Verification
+from dscheck.histories.history import NEVER, OK, History
+from dscheck.specifications.catalogue import is_own
+
+DURABLE: Final = "durable"
+_ANOMALY: Final = "lost write"
+_SETTLE_NS: Final = 1_000_000_000
+"""The time that `record` gives a cluster to settle."""
+_AMPLE_NS: Final = 10 * _SETTLE_NS
+_WITHOUT_LOST_UPDATES: Final = ("snapshot-isolation", "parallel-snapshot", "repeatable-read", "coherent")
+_WITH_ORDERED_WRITES: Final = (*_WITHOUT_LOST_UPDATES, "prefix", "consistent-prefix")
+"""A level that implies none of these admits a store in which the greatest timestamp wins."""
+_DELIVERY: Final = "at-least-once"
+
+
+class Durability(NamedTuple):
+    """The result of `check_durability`."""
+
+    violation: LevelResult | None = None
+    doubts: tuple[Doubt, ...] = ()
+    warnings: tuple[str, ...] = ()
+
+    def add_to(self, result: Verification) -> Verification:
+        """Return the verification with these findings. One that is violated keeps its headline."""
+        is_violated = result.verdict is Verdict.VIOLATED
+        if self.violation is None:
+            if is_violated or not (self.doubts or self.warnings):
+                return result
+            results = tuple(
+                replace(one, warnings=(*one.warnings, *self.warnings))
+                if one.level in result.requested_levels
+                else one
+                for one in result.level_results
+            )
+            account = result.account + Account(untested=self.doubts)
+            return replace(result, level_results=results, account=account)
+        requested = (one for one in result.level_results if one.level in result.requested_levels)
+        is_named = any(anomaly.name == _ANOMALY for one in requested for anomaly in one.anomalies)
+        if is_violated and (is_named or not result.history.events):
+            return result
+        return replace(
+            result,
+            requested_levels=result.requested_levels if is_violated else (*result.requested_levels, DURABLE),
+            level_results=(*result.level_results, self.violation),
+            weakest_violated=(*result.weakest_violated, DURABLE),
+            abort_reason="",
+            abort_cause="",
+        )
+
+
+def include_durability(state: Interpretation, result: Verification) -> Verification:
+    """Add the findings on durability to a result, if its history declares complete final reads."""
+    metadata = state.history.metadata
+    if not metadata.has_whole_final_reads:
+        return result
+    levels = result.requested_levels
+    if not state.decisions.levels and metadata.promised_level:
+        for name in (metadata.promised_level.rpartition(":")[2], metadata.promised_level):
+            with suppress(DscheckError):
+                levels = (resolve(name)[0],)
+    return check_durability(state, levels).add_to(result)
+
+
+def check_durability(state: Interpretation, levels: Sequence[str]) -> Durability:
+    """Check a history whose final reads are complete. `levels` are those that the system promises."""
+    history, decisions = state.history, state.decisions
+    is_guess = state.source.alternatives or state.left_out_options or decisions.is_initial_unknown
+    if history.final is None or not history.ordered_in_time or history.metadata.is_partial:
+        return Durability()
+    if is_guess or is_own(decisions.specification):
+        return Durability()
+    if _DELIVERY in get_data_type(decisions.datatype).guarantees:
+        return _check_deliveries(history, decisions.datatype, levels)
+    cells = list_cells(history, decisions.datatype)
+    if decisions.datatype == "bank" and "read-uncommitted" in levels and not _is_total_kept(cells):
+        return Durability()  # a balance may be based on a transfer that was rolled back
+    return _check_cells(history, cells, levels)
+
+
+def _is_total_kept(accounts: Sequence[Cell]) -> bool:
+    return not sum(read.value - account.initial for account in accounts for read in account.reads)
+
+
+def _check_cells(history: History, cells: Sequence[Cell], levels: Sequence[str]) -> Durability:
+    finder = LossFinder(
+        history,
+        cells,
+        orders_writes=_implies_any(levels, _WITH_ORDERED_WRITES),
+        allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
+    )
+    doubts = _doubt_unread(list(finder.iter_unread()))
+    missing = list(finder.iter_losses(NEVER))
+    if not missing:
+        return Durability(doubts=doubts)
+    newest = finder.find_newest_visible()
+    due = _find_due_position(history)
+    if newest is not None:
+        due = max(due, _find_position_before(history, newest, _SETTLE_NS))
+    if history.events and cells[0].is_sum and not finder.has_lagging_sum():
+        due = NEVER  # a sum does not show which updates are missing, so later ones would hide a loss
+    overdue = list(finder.iter_losses(due))
+    if lost := [loss for loss in overdue if loss.is_everywhere]:
+        return Durability(_report(history, min(lost, key=lambda loss: len(loss.rows)), len(lost)))
+    # A mere lag explains a loss on some replicas without any fault, and that of the newest writes.
+    # A sum does not show whether they are the newest.
+    lagging = _find_position_before(history, _find_first_final_read(history), _SETTLE_NS)
+    if cells[0].is_sum:
+        lagging = NEVER
+    elif newest is not None:
+        lagging = max(lagging, int(history.invoked[newest]))
+    suspicious = [loss for loss in finder.iter_losses(lagging) if loss.is_everywhere]
+    if suspicious := suspicious or (overdue if history.events else []):
+        return Durability(doubts=(*doubts, _doubt_loss(suspicious[0].sentence)))
+    return Durability(doubts=doubts, warnings=(f"the final reads may be stale: {missing[0].sentence}",))
+
+
+def _check_deliveries(history: History, datatype: str, levels: Sequence[str]) -> Durability:
+    """A queue or a log is durable if it delivers at least once. `at-most-once` waives that."""
+    if _implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels:
+        return Durability()
+    [result] = get_data_type(datatype).check_guarantees(history, [_DELIVERY], Limits())
+    if not result.anomalies:
+        return Durability()
+    anomaly = result.anomalies[0]
+    rows, sentence = anomaly.witness.operations, anomaly.witness.sentence
+    if history.invoked[list(rows)].min(initial=NEVER) >= _find_due_position(history):
+        return Durability(doubts=(_doubt_loss(sentence),))
+    return Durability(_report(history, Loss(anomaly.key, rows, sentence, is_everywhere=True), anomaly.count))
+
+
+def _implies_any(levels: Sequence[str], weaker: Sequence[str]) -> bool:
+    return any(implies(level, other, IMPLICATIONS) for level in levels for other in weaker)
+
+
+def _find_due_position(history: History) -> int:
+    """Return the position before which a write must begin to be due, whatever else is visible."""
+    age = _SETTLE_NS if history.events else _AMPLE_NS
+    long_ago = _find_position_before(history, _find_first_final_read(history), age)
+    return max([long_ago, *(event.end for event in history.events)])
+
+
+def _find_first_final_read(history: History) -> int:
+    assert history.final is not None
+    return int(history.final.argmax())
+
+
+def _find_position_before(history: History, row: int, nanoseconds: int) -> int:
+    """Return the position of the first successful call that was not complete so long before `row`."""
+    if history.invoke_time is None or history.return_time is None:
+        return int(history.invoked[row])
+    is_later = (history.outcome == OK) & (history.return_time > history.invoke_time[row] - nanoseconds)
+    return int(np.min(history.invoked[is_later], initial=history.invoked[row]))
+
+
+def _doubt_unread(cells: Sequence[Cell]) -> tuple[Doubt, ...]:
+    keys = list(dict.fromkeys(format_value(cell.key) for cell in cells))
+    if not keys:
+        return ()
+    subject = "the object" if cells[0].key is None else f"key {keys[0]}"
+    reason = f"{subject} has an acknowledged write, but no final read"
+    return (Doubt(f"{reason} (one of {len(keys):,} such keys)" if keys[1:] else reason, "record again"),)
+
+
+def _doubt_loss(sentence: str) -> Doubt:
+    return Doubt(f"a write is lost or late: {sentence}", "record for longer")
+
+
+def _report(history: History, loss: Loss, count: int) -> LevelResult:
+    anomaly = Anomaly(
+        name=_ANOMALY,
+        everyday="an acknowledged write is missing at the end",
+        witness=Witness(operations=tuple(sorted(loss.rows)), sentence=loss.sentence),
+        key=loss.key,
+        count=count,
+    )
+    return LevelResult(
+        level=DURABLE,
+        verdict=Verdict.VIOLATED,
+        covered=format_size(history),
+        algorithm="comparison of the final reads with the acknowledged writes",
+        anomalies=(anomaly,),
+    )

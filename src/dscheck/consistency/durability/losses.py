@@ -1,0 +1,277 @@
+"""The acknowledged writes of a cell that its final reads lack.
+
+The value of a register must come from a write that no acknowledged write followed. The value of a sum must be
+that of the acknowledged updates and some of the indeterminate ones. Neither needs a search for an order.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import cached_property
+from itertools import accumulate
+from math import inf
+from typing import Final, NamedTuple
+
+from dscheck.common.formatting import plural
+from dscheck.consistency.durability.cells import UNSEEN, Access, Cell
+from dscheck.consistency.operation_formatting import format_transaction, format_value
+from dscheck.histories.history import NEVER, History
+from dscheck.specifications.equality import typed_key
+
+_MAX_BIT_STEPS: Final = 1 << 30
+"""The work allowed for the subset sums of one cell. Beyond it, only the least and the greatest are used."""
+_MAX_WITNESS_UPDATES: Final = 4
+
+
+class Loss(NamedTuple):
+    """Writes of one cell that a final read lacks."""
+
+    key: object
+    rows: tuple[int, ...]
+    """The witness, which ends with the read."""
+    sentence: str
+    is_everywhere: bool
+    """Whether all final reads of the cell lack them."""
+
+
+class LossFinder:
+    """Compares the final reads of a history with its writes.
+
+    Args:
+        orders_writes: whether the level has one order of all writes. Otherwise replicas may resolve
+            conflicts by their own clocks, and keep a write although another began after it.
+        allows_lost_updates: whether concurrent updates of a sum may overwrite each other.
+    """
+
+    def __init__(
+        self, history: History, cells: Sequence[Cell], *, orders_writes: bool, allows_lost_updates: bool
+    ) -> None:
+        assert history.final is not None
+        self._history, self._cells = history, cells
+        self._orders_writes, self._allows_lost_updates = orders_writes, allows_lost_updates
+        self._invoked: list[int] = history.invoked.tolist()
+        self._returned: list[int] = history.returned.tolist()
+        self._is_final: list[bool] = history.final.tolist()
+
+    def iter_unread(self) -> Iterator[Cell]:
+        """Yield the cells that have an acknowledged write, but no final read."""
+        for cell in self._cells:
+            is_written = any(self._returned[write.row] != NEVER for write in cell.writes)
+            if is_written and not self._list_final_reads(cell):
+                yield cell
+
+    def find_newest_visible(self) -> int | None:
+        """Return the row of the last acknowledged write of a register that a final read returned."""
+        rows = []
+        for cell in self._cells:
+            if not cell.is_sum:
+                seen = {_identify(read.value) for read in self._list_final_reads(cell)}
+                seen.discard(_identify(cell.initial))
+                writes = (write for write in cell.writes if _identify(write.value) in seen)
+                rows += [write.row for write in writes if self._returned[write.row] != NEVER][:1]
+        return max(rows, default=None)
+
+    def iter_losses(self, due: int) -> Iterator[Loss]:
+        """Yield a loss for each cell that lacks an acknowledged write begun before the position `due`."""
+        for cell in self._cells:
+            if reads := self._list_final_reads(cell):
+                start = min(self._invoked[read.row] for read in reads)
+                required = [
+                    write
+                    for write in cell.writes
+                    if self._invoked[write.row] < due and self._returned[write.row] < start
+                ]
+                check = self._check_sum if cell.is_sum else self._check_register
+                if required and (loss := check(cell, required, reads)):
+                    yield loss
+
+    def _list_final_reads(self, cell: Cell) -> list[Access]:
+        return [read for read in cell.reads if self._is_final[read.row]]
+
+    # Registers
+
+    def _check_register(self, cell: Cell, required: Sequence[Access], reads: Sequence[Access]) -> Loss | None:
+        write = required[-1]
+        if all(_identify(read.value) == _identify(write.value) for read in reads):
+            return None
+        sources = self._find_sources(cell)
+        stale = [read for read in reads if self._is_older(sources.get(_identify(read.value)), write)]
+        if not stale:
+            return None
+        read, is_everywhere = stale[0], len(stale) == len(reads)
+        writer = format_transaction(self._history, write.row)
+        reader = "every final read" if is_everywhere else f"the final read of {self._format_process(read)}"
+        if cell.element:
+            element, place = format_value(cell.element[0]), _format_key(cell.key, "the collection")
+            change = f"added {element} to" if write.value else f"removed {element} from"
+            found = "lacks it" if write.value else "has it"
+        else:
+            place = _format_key(cell.key, "the register")
+            change = "deleted" if write.value is None else f"wrote {format_value(write.value)} to"
+            found = "returned an older value"
+        sentence = f"{writer} {change} {place}, which was acknowledged, but {reader} {found}"
+        source = sources[_identify(read.value)].row
+        rows = (write.row, read.row) if source < 0 else (source, write.row, read.row)
+        return Loss(cell.key, rows, sentence, is_everywhere)
+
+    def _find_sources(self, cell: Cell) -> dict[Hashable, _Source]:
+        """Return, for each value, the last write that may have stored it."""
+        writers = defaultdict(list)
+        for write in cell.writes:
+            writers[_identify(write.value)].append(write.row)
+        if _identify(UNSEEN) in writers:  # it may have stored any value
+            return {}
+        initial, sources = _identify(cell.initial), {}
+        for value, rows in writers.items():
+            sources[value] = max(_Source(self._returned[row], row) for row in rows)
+        for read in cell.reads:  # an indeterminate write has taken effect once its value is read
+            value = _identify(read.value)
+            rows = writers.get(value, [])
+            if value != initial and len(rows) == 1 and self._returned[rows[0]] == NEVER:
+                sources[value] = min(sources[value], sources[value]._replace(end=self._returned[read.row]))
+        sources.setdefault(initial, _Source(-1, -1))
+        return sources
+
+    def _is_older(self, source: _Source | None, write: Access) -> bool:
+        """Whether a write must replace the value from `source`. An unknown value is left to the levels."""
+        if source is None or source.end > self._invoked[write.row]:
+            return False
+        if source.row < 0:
+            return True
+        return self._precedes_fault(write.row) and self._follows_real_time
+
+    def _precedes_fault(self, row: int) -> bool:
+        return any(event.end > self._invoked[row] for event in self._history.events)
+
+    @cached_property
+    def _is_replicated(self) -> bool:
+        """Each node that serves clients has its own final read of a key."""
+        process = self._history.process
+        readers = ({process[read.row] for read in self._list_final_reads(cell)} for cell in self._cells)
+        return any(len(processes) > 1 for processes in readers)
+
+    @cached_property
+    def _follows_real_time(self) -> bool:
+        """Whether a write replaces those that completed before it began.
+
+        No level without real time promises that. So it is not assumed of replicas that need no common order,
+        nor of a system that has returned to an older value while no fault was active.
+        """
+        if self._is_replicated and not self._orders_writes:
+            return False
+        return not any(map(self._reverts_without_fault, self._cells))
+
+    def _reverts_without_fault(self, cell: Cell) -> bool:
+        """Whether a read returned a write older than one that was known: among replicas, to that process."""
+        if cell.is_sum or cell.element:
+            return False
+        sources, process = self._find_sources(cell), self._history.process
+        accesses = defaultdict(list)
+        for access in (*cell.writes, *cell.reads):
+            source = sources.get(_identify(access.value))
+            if source is not None and source.row >= 0 and self._returned[access.row] != NEVER:
+                accesses[int(process[access.row]) if self._is_replicated else 0].append((access.row, source))
+        for group in accesses.values():
+            group.sort(key=lambda pair: self._returned[pair[0]])
+            ends, newest = [self._returned[row] for row, _ in group], [-1]
+            for _, source in group:
+                newest.append(max(newest[-1], self._invoked[source.row]))
+            for row, source in group:
+                known = newest[bisect_left(ends, self._invoked[row])]
+                if source.end < known and not self._has_fault_between(known, self._returned[row]):
+                    return True
+        return False
+
+    def _has_fault_between(self, begin: int, end: int) -> bool:
+        return any(event.begin < end and begin < event.end for event in self._history.events)
+
+    # Sums
+
+    def _check_sum(self, cell: Cell, required: Sequence[Access], reads: Sequence[Access]) -> Loss | None:
+        if self._allows_lost_updates:
+            concurrent = self._find_concurrent(cell.writes)
+            required = [write for write in required if write.row not in concurrent]
+        rows = {write.row for write in required}
+        expected = cell.initial + sum(write.value for write in required)
+        optional = [write.value for write in cell.writes if write.row not in rows]
+        if _only_grows(cell):  # a surplus is no loss
+            wrong = [read for read in reads if read.value < expected]
+        else:
+            is_reachable = _build_subset_test(optional)
+            wrong = [read for read in reads if not is_reachable(read.value - expected)]
+        if not (required and wrong):
+            return None
+        sentence = (
+            f"the final read of {self._format_process(wrong[0])} returned {wrong[0].value:,} for "
+            f"{_format_key(cell.key, 'the total')}, but it is {expected:,} after "
+            f"{plural(len(required), 'acknowledged update')}"
+        )
+        if optional:
+            sentence += f", and no choice among {plural(len(optional), 'other update')} explains that"
+        shown = sorted(rows) if len(rows) <= _MAX_WITNESS_UPDATES else []
+        return Loss(cell.key, (*shown, wrong[0].row), sentence, len(wrong) == len(reads))
+
+    def has_lagging_sum(self) -> bool:
+        """Whether a read before the first fault missed an acknowledged update of a sum that only grows."""
+        first_fault = min(event.begin for event in self._history.events)
+        for cell in filter(_only_grows, self._cells):
+            writes = sorted((self._returned[write.row], write.value) for write in cell.writes)
+            totals = list(accumulate((amount for _, amount in writes), initial=cell.initial))
+            for read in cell.reads:
+                expected = totals[bisect_left(writes, (self._invoked[read.row],))]
+                if self._returned[read.row] < first_fault and read.value < expected:
+                    return True
+        return False
+
+    def _find_concurrent(self, writes: Sequence[Access]) -> set[int]:
+        """Return the rows of the updates that overlap another one."""
+        concurrent, latest_end = set(), -inf
+        for index, write in enumerate(writes):
+            begin, end = self._get_span(write.row)
+            is_overtaken = index + 1 < len(writes) and self._get_span(writes[index + 1].row)[0] <= end
+            if begin <= latest_end or is_overtaken:
+                concurrent.add(write.row)
+            latest_end = max(latest_end, end)
+        return concurrent
+
+    def _get_span(self, row: int) -> tuple[float, float]:
+        """A client that gave up on a transaction sends no further write, so only its commit may be late."""
+        history = self._history
+        if history.invoke_time is None or history.return_time is None:
+            return self._invoked[row], self._returned[row]
+        return int(history.invoke_time[row]), int(history.return_time[row])
+
+    def _format_process(self, read: Access) -> str:
+        return format_transaction(self._history, read.row)
+
+
+class _Source(NamedTuple):
+    end: int
+    """The position by which the write had taken effect."""
+    row: int
+    """-1 for the initial value."""
+
+
+def _identify(value: object) -> Hashable:
+    return value if value is UNSEEN else typed_key(value)
+
+
+def _only_grows(cell: Cell) -> bool:
+    return all(write.value >= 0 for write in cell.writes)
+
+
+def _format_key(key: object, without_key: str) -> str:
+    return without_key if key is None else f"key {format_value(key)}"
+
+
+def _build_subset_test(amounts: Sequence[int]) -> Callable[[int], bool]:
+    """Return a test that is false only for a number that no subset of the amounts adds up to."""
+    least, width = sum(amount for amount in amounts if amount < 0), sum(map(abs, amounts))
+    if width * len(amounts) > _MAX_BIT_STEPS:
+        return lambda total: 0 <= total - least <= width
+    sums = 1  # bit n stands for least + n
+    for amount in amounts:
+        sums |= sums << abs(amount)
+    return lambda total: total >= least and bool(sums >> (total - least) & 1)

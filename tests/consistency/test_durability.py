@@ -1,0 +1,238 @@
+"""Complete final reads must account for every acknowledged write, whichever level is requested."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from random import Random
+from typing import Any
+
+import pytest
+
+from dscheck import Verdict, read, verify
+from dscheck.consistency.durability.check import Durability, check_durability
+from dscheck.consistency.interpretation.passes import interpret
+from dscheck.consistency.request import Request
+
+KILL, WAIT = "kill", "wait"
+"""Steps of a story besides its calls: a fault, and a pause of two seconds."""
+_MILLISECOND = 1_000_000
+_BALANCES = {"a": 10, "b": 10}
+
+
+def call(function: str, argument: Any = None, result: Any = None, **fields: Any) -> dict[str, Any]:
+    return {"f": function, "argument": argument, "result": result, **fields}
+
+
+def final(result: Any, function: str = "read", argument: Any = None, **fields: Any) -> dict[str, Any]:
+    return call(function, argument, result, final=True, **fields)
+
+
+def txn(*steps: Any, **fields: Any) -> dict[str, Any]:
+    return call("txn", steps, steps, **fields)
+
+
+def transfer(amount: int, **fields: Any) -> dict[str, Any]:
+    return call("transfer", {"from": "a", "to": "b", "amount": amount}, **fields)
+
+
+def write_story(folder: Path, datatype: str, story: list[Any], **hints: Any) -> Path:
+    """Each call has its own process. It follows the previous one, unless it `overlaps` that."""
+    header = {"dscheck": 1, "datatype": datatype, "hints": {"whole_final_reads": True, **hints}}
+    lines: list[Any] = [header | ({"initial": _BALANCES} if datatype == "bank" else {})]
+    now = 0
+    for index, step in enumerate(story):
+        now += (2000 if step == WAIT else 10) * _MILLISECOND
+        if step == KILL:
+            lines += [
+                {"type": kind, "event": KILL, "time": now + end} for end, kind in enumerate(("begin", "end"))
+            ]
+        elif step != WAIT:
+            fields = {"process": index, **step}
+            early = 10 * _MILLISECOND if fields.pop("overlaps", False) else 0
+            lines.append({**fields, "call": now - early, "return": now + _MILLISECOND})
+    (path := folder / "history.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    return path
+
+
+def check(path: Path, level: str) -> Durability:
+    return check_durability(interpret(read(path), Request()), [level])
+
+
+def summarize(found: Durability) -> str:
+    return "lost" if found.violation else "doubt" if found.doubts else "warning" if found.warnings else "kept"
+
+
+W1, W2, INC = call("write", 1), call("write", 2), call("inc", 1)
+PUT = call("put", {"value": "v"}, {"succeeded": True}, key="d/b")
+SEQUENTIAL = "sequentially-consistent"
+
+
+def listing(*keys: str, more: bool = False) -> dict[str, Any]:
+    return final({"entries": [{"key": key} for key in keys], "more": more}, "range", {"prefix": "d/"})
+
+
+@pytest.mark.parametrize(
+    ("datatype", "level", "writes", "lacking", "complete"),
+    [
+        ("register", SEQUENTIAL, [W1, W2], [final(1)], [final(2)]),
+        ("register", "eventual", [W1, W2], [final(1)], [final(2)]),
+        ("register", "causal-consistency", [W1], [final(None)] * 2, [final(1)] * 2),
+        ("cas-register", SEQUENTIAL, [W1, call("cas", [1, 2], True)], [final(1)] * 2, [final(2)] * 2),
+        (
+            "rw-register",
+            "read-committed",
+            [txn(["w", 0, 1]), txn(["w", 0, 2])],
+            [txn(["r", 0, 1], final=True)],
+            [txn(["r", 0, 2], final=True)],
+        ),
+        (
+            "list-append",
+            "serializable",
+            [txn(["append", 0, 1]), txn(["append", 0, 2])],
+            [txn(["r", 0, [1]], final=True)],
+            [txn(["r", 0, [1, 2]], final=True)],
+        ),
+        ("set", "consistent-prefix", [call("add", 1), call("add", 2)], [final([1])], [final([1, 2])]),
+        ("set", SEQUENTIAL, [call("add", 1), call("remove", 1)], [final([1])], [final([])]),
+        ("counter", SEQUENTIAL, [INC, INC], [INC, final(2)], [INC, final(3)]),
+        ("bank", "serializable", [transfer(1)], [final(_BALANCES)], [final({"a": 9, "b": 11})]),
+        ("bank", "read-uncommitted", [transfer(1)], [final(_BALANCES)], [final({"a": 9, "b": 11})]),
+        ("payments", SEQUENTIAL, [call("pay", [0, 5], 7)] * 2, [final(0)], [final(5)]),
+        (
+            "sorted-set",
+            SEQUENTIAL,
+            [call("zincrby", ["m", 1], 1)],
+            [final([], "zrange", [0, -1])],
+            [final(["m"], "zrange", [0, -1])],
+        ),
+        (
+            "unordered-queue",
+            SEQUENTIAL,
+            [call("enqueue", 1)],
+            [final(None, "dequeue")],
+            [final(1, "dequeue"), final(None, "dequeue", process=2)],
+        ),
+        ("log", "in-order", [call("send", 1, 0)], [final([], "poll")], [final([[0, 1]], "poll")]),
+        (
+            "versioned-kv",
+            SEQUENTIAL,
+            [PUT],
+            [listing()],
+            [listing("d/b"), final({"value": "v"}, "get", key="d/b")],
+        ),
+    ],
+)
+def test_a_write_that_a_fault_loses_violates_every_level(
+    datatype: str, level: str, writes: list, lacking: list, complete: list, tmp_path: Path
+) -> None:
+    path = write_story(tmp_path, datatype, [*writes, KILL, *lacking], whole_final_polls=True)
+    result = verify(path, consistency=[level])
+    assert (result.exit_code, "lost write" in str(result)) == (1, True)
+    assert len(result.level_result("durable").anomalies[0].witness.operations) <= 4
+    path = write_story(tmp_path, datatype, [*writes, KILL, *complete], whole_final_polls=True)
+    assert check(path, level) == Durability()
+
+
+def on(key: str, step: dict[str, Any]) -> dict[str, Any]:
+    return {**step, "key": key}
+
+
+REVERTING = [on("y", W1), on("y", W2), call("read", None, 1, key="y"), on("y", call("write", 3))]
+UNKNOWN = {"type": "info"}
+
+
+@pytest.mark.parametrize(
+    ("expected", "datatype", "level", "story"),
+    [
+        # concurrent and indeterminate writes take effect in either order
+        ("kept", "register", SEQUENTIAL, [W1, W2 | {"overlaps": True}, KILL, final(1)]),
+        ("kept", "register", SEQUENTIAL, [W1 | UNKNOWN, W2, KILL, final(1)]),
+        ("kept", "register", SEQUENTIAL, [W1, W2 | UNKNOWN, KILL, final(1)]),
+        ("lost", "register", SEQUENTIAL, [W1 | UNKNOWN, call("read", None, 1), W2, KILL, final(1)]),
+        ("kept", "cas-register", SEQUENTIAL, [W1, call("cas", [5, 2], False), KILL, final(1)]),
+        # the greatest timestamp may win: without faults, among replicas, or if it did before the fault
+        ("kept", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),
+        ("kept", "register", "eventual", [W1, W2, KILL, final(1), final(1)]),
+        (
+            "kept",
+            "register",
+            "eventual",
+            [*REVERTING, on("x", W1), on("x", W2), KILL, final(1, key="x"), final(3, key="y")],
+        ),
+        # replicas may lag
+        ("warning", "set", SEQUENTIAL, [call("add", 1), WAIT, final([]), final([1])]),
+        ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, final([]), final([1])]),
+        ("warning", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), final([1])]),
+        ("lost", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), WAIT, final([1])]),
+        ("doubt", "set", SEQUENTIAL, [call("add", 1), WAIT, final([])]),
+        ("doubt", "set", SEQUENTIAL, [call("add", 1), call("add", 2), final([2])]),
+        ("lost", "set", SEQUENTIAL, [call("add", 1), WAIT, call("add", 2), final([2])]),
+        ("lost", "set", SEQUENTIAL, [call("add", 1), *[WAIT] * 6, final([])]),
+        ("doubt", "counter", SEQUENTIAL, [INC, call("read", None, 0), KILL, INC, final(1)]),
+        ("doubt", "unordered-queue", SEQUENTIAL, [call("enqueue", 1), final(None, "dequeue")]),
+        # what a level allows
+        ("kept", "counter", "read-committed", [INC, INC | {"overlaps": True}, KILL, final(1)]),
+        ("lost", "counter", "serializable", [INC, INC | {"overlaps": True}, KILL, final(1)]),
+        ("lost", "counter", "read-committed", [INC, INC | {"overlaps": True}, INC, KILL, final(0)]),
+        ("kept", "bank", "read-uncommitted", [transfer(1), KILL, final({"a": 5, "b": 11})]),
+        ("kept", "unordered-queue", "at-most-once", [call("enqueue", 1), KILL, final(None, "dequeue")]),
+        # only some sums of the indeterminate transfers are possible
+        (
+            "kept",
+            "bank",
+            "serializable",
+            [transfer(1), transfer(3, **UNKNOWN), KILL, final({"a": 6, "b": 14})],
+        ),
+        (
+            "lost",
+            "bank",
+            "serializable",
+            [transfer(1), transfer(3, **UNKNOWN), KILL, final({"a": 7, "b": 13})],
+        ),
+        # a page shows nothing about the keys after it
+        ("doubt", "versioned-kv", SEQUENTIAL, [PUT, KILL, listing("d/a", more=True)]),
+        ("lost", "versioned-kv", SEQUENTIAL, [PUT, KILL, listing("d/c", more=True)]),
+        ("kept", "versioned-kv", SEQUENTIAL, [PUT | {"argument": {"value": "v", "ttl": 1}}, KILL, listing()]),
+    ],
+)
+def test_a_missing_write_is_lost_only_without_another_explanation(
+    expected: str, datatype: str, level: str, story: list, tmp_path: Path
+) -> None:
+    assert summarize(check(write_story(tmp_path, datatype, story), level)) == expected
+
+
+def test_a_written_key_without_a_final_read_leaves_the_run_undecided(tmp_path: Path) -> None:
+    story = [on("x", W1), on("y", W2), on("z", W1 | UNKNOWN), final(1, key="x")]
+    result = verify(write_story(tmp_path, "register", story))
+    assert (
+        result.sentence() == "history.jsonl is undecided: key y has an acknowledged write, but no final read"
+    )
+    assert verify(write_story(tmp_path, "register", story, whole_final_reads=False)).exit_code == 0
+
+
+def test_a_later_check_allows_what_the_level_of_the_run_does(tmp_path: Path) -> None:
+    story = [INC, INC | {"overlaps": True}, KILL, final(1)]
+    for level, is_lost in (("mysql:repeatable-read", False), ("mine:serializable", True)):
+        result = verify(write_story(tmp_path, "counter", story, promised_level=level))
+        assert (result.verdict, "lost write" in str(result)) == (Verdict.VIOLATED, is_lost)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("datatype", ["register", "counter"])
+def test_a_loss_is_found_exactly_if_no_linearization_exists(datatype: str, tmp_path: Path) -> None:
+    """With only writes and a final read, the search for linearizability is an independent definition."""
+    outcomes = set()
+    for seed in range(100):
+        rng, story = Random(seed), []
+        for value in range(1, rng.randint(2, 5)):
+            step = call("write" if datatype == "register" else "inc", value, overlaps=rng.random() < 0.4)
+            story.append(step | {"type": rng.choice(["ok", "ok", "info", "fail"])})
+        applied = [one["argument"] for one in story if one["type"] != "fail" and rng.random() < 0.7]
+        value = rng.choice(applied or [None]) if datatype == "register" else sum(applied)
+        path = write_story(tmp_path, datatype, [*story, KILL, final(value)], whole_final_reads=False)
+        is_lost, is_violated = bool(check(path, SEQUENTIAL).violation), verify(path).exit_code == 1
+        acknowledged = sum(one["argument"] for one in story if one["type"] == "ok")
+        assert is_lost == (is_violated and (datatype == "register" or value < acknowledged)), story
+        outcomes.add(is_lost)
+    assert outcomes == {True, False}
