@@ -17,7 +17,7 @@ TIMEOUT_SECONDS = 240
 @pytest.fixture(autouse=True)
 def long_client_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep a slow client from being mistaken for a hung one."""
-    monkeypatch.setattr("dscheck.recording.run._CLIENT_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
+    monkeypatch.setattr("dscheck.recording.load.CLIENT_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
 
 
 @pytest.fixture

@@ -84,7 +84,7 @@ def test_worker_failures_are_reported(
             super().act(client)
 
     monkeypatch.setattr(
-        "dscheck.recording.run._CLIENT_TIMEOUT_SECONDS", 1 if "no operation" in message else TIMEOUT_SECONDS
+        "dscheck.recording.load.CLIENT_TIMEOUT_SECONDS", 1 if "no operation" in message else TIMEOUT_SECONDS
     )
     before = set(active_children())
     with pytest.raises(DscheckError, match=message):

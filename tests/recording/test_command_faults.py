@@ -11,6 +11,7 @@ import pytest
 
 from command import dscheck, popen
 from dscheck.recording.command_faults import run_commands
+from dscheck.recording.nodes import RealNodes
 from dscheck.recording.processes import wait_until
 from recording.conftest import TIMEOUT_SECONDS
 
@@ -52,14 +53,10 @@ def test_failed_injection_is_reported_and_healed(monkeypatch: pytest.MonkeyPatch
     assert not any("quux" in path.read_text() for path in Path("run").iterdir())
 
 
-@pytest.mark.slow
-def test_recovery_timeout_limits_the_wait_before_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
-    limits = []
-    monkeypatch.setattr(
-        "dscheck.recording.command_faults.wait_until", lambda _, limit, __: limits.append(limit)
-    )
-    result = record("crash", INJECT, HEAL, "--recovery-timeout", "77s")
-    assert (set(limits), list_nodes("injected")) == ({77}, [])
+def test_a_fault_is_not_injected_into_a_system_that_does_not_respond(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(RealNodes, "is_ready_for", lambda *_: False)
+    result = record("crash", INJECT, HEAL, "--recovery-timeout", "0.01s")
+    assert list_nodes("injected") == []
     assert (result.exit_code, "crash was not injected" in result.output) == (3, True), result.output
 
 

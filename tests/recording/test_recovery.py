@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import sys
 from pathlib import Path
-from time import sleep
 from types import SimpleNamespace
 
 import pytest
@@ -14,8 +13,9 @@ from command import dscheck
 from dscheck import Recorder, Verdict, read, verify
 from dscheck.cli.run_check import check_run
 from dscheck.common.errors import DscheckError
+from dscheck.harness.environment import Deadline
+from dscheck.recording.load import RealLoad
 from dscheck.recording.processes import wait_until
-from dscheck.recording.recovery import Recovery
 from dscheck.recording.routing import Router
 from dscheck.recording.run import Run
 from dscheck.recording.systems.databases.sqlite import Sqlite
@@ -179,22 +179,16 @@ def test_a_failed_node_is_a_finding(record, bug: str, options, texts, monkeypatc
 
 @pytest.mark.slow
 def test_a_system_that_does_not_recover_never_holds(record, monkeypatch: pytest.MonkeyPatch) -> None:
-    def wait_for_refusal(self, condition) -> bool:
+    def is_refused(deadline: Deadline) -> bool:
         """Give up when a write has been refused, instead of after a time."""
-        progress = self._progress
+        progress = loads[0].progress
+        if progress.attempts.is_recovering:
+            return "write" in progress.attempts.failing_since_recovery()
+        return progress.last_error == "recovering"
 
-        def is_refused() -> bool:
-            if progress.attempts.is_recovering:
-                return "write" in progress.attempts.failing_since_recovery()
-            return progress.last_error == "recovering"
-
-        while not condition():
-            if is_refused():
-                return False
-            sleep(0.001)
-        return True
-
-    monkeypatch.setattr(Recovery, "_wait", wait_for_refusal)
+    loads, start = [], RealLoad.start
+    monkeypatch.setattr(RealLoad, "start", lambda load: (loads.append(load), start(load)))
+    monkeypatch.setattr(Deadline, "has_passed", property(is_refused))
     history = record(build_system("leader", bug="read-only"), "read-your-writes", faults=("kill",))
     assert "no write succeeded after the last fault (last error: recovering)" in str(
         verify(history).account.doubts

@@ -107,7 +107,7 @@ def test_error_in_a_user_workload_is_reported(
     def wait_for_first_failure(run: Run, progress, clients) -> None:
         assert wait_until(lambda: bool(progress.last_error or clients.failure), TIMEOUT_SECONDS)
         with monkeypatch.context() as patch:
-            patch.setattr("dscheck.recording.run._CLIENT_TIMEOUT_SECONDS", 0)
+            patch.setattr("dscheck.recording.load.CLIENT_TIMEOUT_SECONDS", 0)
             wait(run, progress, clients)
 
     monkeypatch.setattr(Run, "_wait_for_first_success", wait_for_first_failure)

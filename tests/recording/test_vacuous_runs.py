@@ -15,6 +15,7 @@ import pytest
 
 from command import dscheck
 from dscheck import Recorder, Verdict, read, verify
+from dscheck.harness.nemesis import Nemesis
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import wait_until
 from dscheck.recording.run import Run
@@ -106,8 +107,9 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(Run, "_wait_for_first_success", lambda *_: is_done.wait(TIMEOUT_SECONDS))
     monkeypatch.setattr("dscheck.recording.workloads.workload._FILL_BATCH_ROWS", 100)
     monkeypatch.setattr("dscheck.recording.workloads.locks._MAX_HOLD_SECONDS", 0)
-    for name in ("run._RECOVERY_TIMEOUT_SECONDS", "run._RECONNECT_SECONDS", "recovery._OVERTIME_SECONDS"):
+    for name in ("run._RECOVERY_TIMEOUT_SECONDS", "run._RETRY_INTERVAL", "load._RECONNECT_SECONDS"):
         monkeypatch.setattr(f"dscheck.recording.{name}", 0)
+    monkeypatch.setattr("dscheck.harness.recovery._OVERTIME", 0)
 
     def run(workload: str, fails, outcome: str = "failed", actions: int = 60, **options) -> Path:
         remaining = iter(range(actions))
@@ -151,7 +153,7 @@ def test_clients_continue_until_each_function_has_succeeded(tmp_path: Path, monk
             with client.call("read", key=-2):
                 pass
 
-    monkeypatch.setattr("dscheck.recording.recovery._OVERTIME_SECONDS", TIMEOUT_SECONDS)
+    monkeypatch.setattr("dscheck.harness.recovery._OVERTIME", TIMEOUT_SECONDS * 10**9)
     history = Run(database=Sqlite, workload=Late(2), seconds=0, clients=1).record(tmp_path / "run")
     assert verify(history).verdict is Verdict.HOLDS
 
@@ -215,7 +217,7 @@ def test_record_command_reports_what_was_not_tested(tmp_path: Path, monkeypatch:
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(Run, "_wait_for_first_success", wait_for_failure)
-    monkeypatch.setattr("dscheck.recording.recovery._OVERTIME_SECONDS", 0)
+    monkeypatch.setattr("dscheck.harness.recovery._OVERTIME", 0)
     Path("mine.py").write_text(WORKLOAD)
     for status, *options in ((0,), (3, "--verify"), (0, "--verify", "--allow-vacuous")):
         completed = dscheck(
@@ -258,13 +260,15 @@ def test_network_fault_counts_only_if_it_affects_traffic(is_proxied: bool, tmp_p
                 monkeypatch.setattr(self.network.hosts[0], "connect", Host().connect)
             return [sys.executable, "-c", NODE, self.ports[node]]
 
-    def send_traffic(_) -> None:
+    def send_traffic_and_heal(nemesis, injection) -> None:
         with closing(started[0].session()) as session:
             session.run("leads")
+        heal(nemesis, injection)
 
-    started = []
+    started, heal = [], Nemesis._end
     monkeypatch.setattr("dscheck.recording.run.require_servers", started.append)
-    monkeypatch.setattr("dscheck.recording.faults.sleep", send_traffic)
+    monkeypatch.setattr("dscheck.recording.faults._SINGLE_NODE_FAULT_SECONDS", 0)
+    monkeypatch.setattr(Nemesis, "_end", send_traffic_and_heal)
     monkeypatch.setattr("dscheck.recording.systems.system.REQUEST_TIMEOUT_SECONDS", TIMEOUT_SECONDS)
     load = {
         "workload": load_workload_class("read-your-writes")(2),

@@ -7,17 +7,15 @@ from contextlib import ExitStack
 from functools import cache
 from itertools import count
 from pathlib import Path
-from random import Random
 from types import SimpleNamespace
 
 import pytest
 
 from dscheck import Verdict, read, verify
-from dscheck.recording.routing import Router
+from dscheck.recording.load import RealLoad
 from dscheck.recording.run import Run
 from dscheck.recording.systems import load_system_class
 from dscheck.recording.workloads import load_workload_class
-from dscheck.recording.workloads.workload import Client, Progress
 from recording.available import SQL_WORKLOADS, system_param
 
 UrlLookup = Callable[[str], str]
@@ -119,7 +117,8 @@ def test_clients_keep_to_the_rate() -> None:
         return len(pauses) > 1000
 
     idle = SimpleNamespace(act=lambda _: None)
-    client = Client(SimpleNamespace(errors=()), None, Random(3), Progress(), count())
-    run = Run(database=load_system_class("sqlite"), workload=idle, rate=50, clients=8)
-    run._run_steps(SimpleNamespace(wait=wait), Router(client, 1, None, 1, 3))
-    assert 45 < 8 * client.progress.done / sum(pauses) < 55
+    session = SimpleNamespace(errors=(), close=lambda: None)
+    system = SimpleNamespace(schema_name="", network=SimpleNamespace(hosts=[0]), session=lambda _: session)
+    load = RealLoad(system, idle, None, None, clients=8, processes=1, rate=50, seed=3)
+    load._run_client(1, SimpleNamespace(wait=wait))
+    assert 45 < 8 * load.progress.done / sum(pauses) < 55

@@ -91,7 +91,7 @@ class Exchange:
                 self.schedule(10 * number, partial(self.clients.start_step, NODES[number % 2], number))
             self.drain()
             for node in NODES * 100:
-                if node not in self.clients.read_nodes:
+                if node not in self.clients.final_reads.completed:
                     self.clients.start_final_read(node)
                     self.drain()
 

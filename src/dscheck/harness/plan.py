@@ -9,13 +9,16 @@ from typing import Any, Final, Literal, get_args
 from dscheck.common.options import OptionError
 from dscheck.common.stored import Shape, StoredFileError, find_mismatch
 
+PLAN_FILE: Final = "plan.json"
+"""Its name in the folder of a run."""
+
 MICROSECOND: Final = 10**3
 MILLISECOND: Final = 10**6
 SECOND: Final = 10**9
 MAX_CALLS: Final = 1_000_000
 _MAX_TIME: Final = 7 * 24 * 3600 * SECOND
 
-Trigger = Literal["time", "reply", "message", "write", "rename"]
+Trigger = Literal["time", "healthy", "reply", "message", "write", "rename"]
 
 
 def get_fault_kind(fault: str) -> str:
@@ -56,7 +59,10 @@ class FaultStep:
     nodes: tuple[str, ...]
     """The targets, or one side of a partition. A variant has all nodes, in the order that breaks ties."""
     trigger: Trigger = "time"
-    """It may wait for its first node's reply to a client, other message, change of a file, or rename."""
+    """It may wait for its first node's reply to a client, other message, change of a file, or rename.
+
+    With `healthy` it runs alone: after the system has recovered from the previous such step.
+    """
     amount: int = 0
     """The offset of `clock`, or the percentage of messages that `drop`, `delay` or `duplicate` affects."""
     trigger_count: int = 1

@@ -7,8 +7,8 @@ import re
 import shlex
 import signal
 import subprocess
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import KW_ONLY, dataclass, field
 from itertools import pairwise
 from pathlib import PurePath
@@ -206,10 +206,11 @@ class CommandFault:
         if self._has_targets:
             for name in names:
                 require_safe_name(name)
-        if self._target == "leader" and len(names) != count:
+        has_too_few = self._target != "one" and len(names) < count
+        if has_too_few or (self._target == "leader" and len(names) != count):
             raise DscheckError(
                 f"{self.name} needs one name for each node, in the same order, but there are "
-                f"{len(names)} names for {count} nodes"
+                f"{len(names)} names for {count} nodes: correct `--node-names`"
             )
         if self._target == "minority" and len(names) < 3:
             raise DscheckError(f"{self.name} needs at least three nodes, but there are {len(names)}")
@@ -219,29 +220,9 @@ class CommandFault:
     ) -> bool:
         """Inject the fault into a healthy system, and heal it. Return whether the inject command succeeded.
 
-        `timeout` limits the wait for health. Raises HealError if the heal command fails.
+        A run takes these steps itself, unless a subclass overrides this method. `timeout` limits the wait for
+        health. Raises HealError if the heal command fails.
         """
-        targets = self._choose_targets(system, rng, timeout)
-        if targets is None:
-            report(f"{self.name} was not injected: a node did not respond, or no single leader was known")
-            return False
-        description = f"node {', '.join(targets)}" if targets else "by a command"
-        with recorder.fault(self.name, description), interrupt_once() as defer_signals:
-            try:
-                try:
-                    is_injected = self._run("inject", targets, system, report)
-                    sleep(self.seconds if is_injected else 0)
-                finally:
-                    defer_signals()  # a signal just before this call must not skip the next block
-            finally:
-                is_healed = self._run("heal", targets, system, report)
-        if not is_healed:
-            raise HealError(f"the heal command of {self.name} failed ({description})")
-        return is_injected
-
-    def _choose_targets(self, system: System, rng: Random, timeout: float) -> list[str] | None:
-        """Wait until the system is healthy, and return the targets' names; None on timeout."""
-        names = self._list_names(system)
         leader: int | None = None
 
         def is_healthy() -> bool:
@@ -252,12 +233,41 @@ class CommandFault:
             return leader is not None
 
         if not wait_until(is_healthy, timeout, _POLL_SECONDS):
-            return None
-        if leader is not None:
-            return [names[leader]]
+            report(f"{self.name} was not injected: a node did not respond, or no single leader was known")
+            return False
+        targets = self._draw_targets(system, rng) if leader is None else [self._list_names(system)[leader]]
+        with (
+            recorder.fault(self.name, self._describe(targets)),
+            self._keep_active(targets, system, report) as is_injected,
+        ):
+            sleep(self.seconds if is_injected else 0)
+        return is_injected
+
+    def _draw_targets(self, system: System, rng: Random) -> list[str]:
+        """Return the targets' names; for `:leader` all names, since the leader is only known later."""
+        names = self._list_names(system)
         size = len(names)
-        counts = {"one": 1, "minority": (size - 1) // 2, "majority": size // 2 + 1, "all": size}
-        return sorted(rng.sample(names, counts[self._target]), key=names.index) if self._has_targets else []
+        count = {"one": 1, "minority": (size - 1) // 2, "majority": size // 2 + 1}.get(self._target, size)
+        return sorted(rng.sample(names, count), key=names.index) if self._has_targets else []
+
+    def _describe(self, targets: Sequence[str]) -> str:
+        return f"node {', '.join(targets)}" if targets else "by a command"
+
+    @contextmanager
+    def _keep_active(
+        self, targets: Sequence[str], system: System, report: Callable[[str], None]
+    ) -> Iterator[bool]:
+        """Inject the fault, yield whether that succeeded, and heal it. Raises HealError."""
+        with interrupt_once() as defer_signals:
+            try:
+                try:
+                    yield self._run("inject", targets, system, report)
+                finally:
+                    defer_signals()  # a signal just before this call must not skip the next block
+            finally:
+                is_healed = self._run("heal", targets, system, report)
+        if not is_healed:
+            raise HealError(f"the heal command of {self.name} failed ({self._describe(targets)})")
 
     def _run(self, step: str, targets: Sequence[str], system: System, report: Callable[[str], None]) -> bool:
         """Run the inject or heal command, report its failures, and return whether there were none."""

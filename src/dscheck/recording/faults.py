@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from random import Random
-from time import sleep
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.harness.environment import Fault
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
-from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.clocks import Clock
 from dscheck.recording.disks import count_delayed_syncs, delay_syncs, require_strace
 from dscheck.recording.network.hosts import Network
@@ -182,37 +181,54 @@ def build_shape(fault: str, nodes: Sequence[int]) -> Mapping[str, Any]:
     return {"cut": list_cut_links(fault, nodes)}
 
 
-def inject(fault: str, system: System, leader: int, recorder: Recorder, rng: Random) -> bool:
-    """Inject a fault, heal it, and return whether it affected traffic, a sync or a running server.
+def get_duration(system: System) -> float:
+    """Return the duration of each fault, in seconds."""
+    return _SINGLE_NODE_FAULT_SECONDS if len(system.servers) == 1 else system.election_seconds
 
-    Raises DscheckError if a node does not come back.
+
+def draw_targets(fault: str, names: Sequence[str], rng: Random) -> list[str]:
+    """Return one node for a fault such as `kill`, and otherwise all nodes in a random order."""
+    return rng.sample(names, 1 if fault in _SERVER_FAULTS else len(names))
+
+
+def prepare(
+    system: System, fault: Fault, targets: Sequence[int], leader: int
+) -> tuple[str, AbstractContextManager[None]]:
+    """Return the description of a fault, and a context in which it is active.
+
+    The context raises DscheckError if a node does not come back.
     """
-    others = [node for node in range(len(system.servers)) if node != leader]
-    nodes = [leader, *rng.sample(others, len(others))]
-    active_fault: AbstractContextManager[None]
-    targets = nodes
-    if fault == FAILOVER:
-        description = f"from node {leader + 1} to node {nodes[1] + 1}"
-        active_fault = _fail_over(system, nodes)
-    elif fault in _NETWORK_FAULTS:
+    name = fault.name
+    if name in _NETWORK_FAULTS or name == POWER:
+        targets = list(dict.fromkeys((leader, *targets, *range(len(system.servers)))))
+    effect: AbstractContextManager[None]
+    if name == FAILOVER:
+        description = f"from node {leader + 1} to node {targets[1] + 1}"
+        effect = _fail_over(system, targets)
+    elif name in _NETWORK_FAULTS:
         description = f"node {leader + 1} {'was' if system.has_leader else 'took the place of'} the leader"
-        active_fault = _shape_network(system.network, build_shape(fault, nodes))
-    elif fault == POWER:
-        description = "all nodes"
-        active_fault = _cut_power(system, nodes)
+        effect = _shape_network(system.network, build_shape(name, targets))
+    elif name == POWER:
+        description, effect = "all nodes", _cut_power(system, targets)
     else:
-        action, _, target = fault.partition(":")
-        targets = {"": [rng.choice(nodes)], "leader": [leader], "all": nodes}[target]
         description = f"node {', '.join(str(node + 1) for node in sorted(targets))}"
-        active_fault = _SERVER_FAULTS[action](system, targets)
+        effect = _SERVER_FAULTS[fault.kind](system, targets)
+    return description, _observe(effect, system, fault, targets)
+
+
+@contextmanager
+def _observe(
+    effect: AbstractContextManager[None], system: System, fault: Fault, targets: Sequence[int]
+) -> Iterator[None]:
+    """Apply the effect, and note whether it affected traffic, a sync or a running server."""
     servers = (system.servers[node] for node in targets)
-    hits_server = any(
-        server.processes and (server.has_clock or not fault.startswith("clock")) for server in servers
+    hits_server = any(server.processes and (server.has_clock or fault.kind != "clock") for server in servers)
+    effects_before = _count_effects(fault.name, system)
+    with effect:
+        yield
+    fault.has_struck = (
+        hits_server if effects_before is None else _count_effects(fault.name, system) != effects_before
     )
-    effects_before = _count_effects(fault, system)
-    with recorder.fault(fault, description), active_fault:
-        sleep(_SINGLE_NODE_FAULT_SECONDS if len(nodes) == 1 else system.election_seconds)
-    return hits_server if effects_before is None else _count_effects(fault, system) != effects_before
 
 
 def _count_effects(fault: str, system: System) -> int | None:

@@ -19,6 +19,11 @@ def count_nodes(system: System) -> int:
     return len(split_nodes(system.url)) if system.schema_name else len(system.network.hosts)
 
 
+def name_nodes(count: int) -> list[str]:
+    """Return the names of the nodes in messages and plans."""
+    return [f"node {number}" for number in range(1, count + 1)]
+
+
 def list_silent_nodes(system: System) -> list[int]:
     """Return the nodes that do not respond."""
     return [node for node in range(count_nodes(system)) if not system.answers(node)]

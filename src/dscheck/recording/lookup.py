@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Mapping
 from importlib import import_module
 from pathlib import Path
@@ -15,6 +16,15 @@ from dscheck.common.spelling import suggest
 def parse_file_path(name: str) -> Path:
     """Return the file part of a name such as `./mine.py:Mine`."""
     return Path(f"{name.rpartition('.py')[0]}.py")
+
+
+def format_source(cls: type, built_in: Mapping[str, str], package: str) -> str:
+    """Return the name with which `load_class` finds a class again, if it is at the top level of a file."""
+    for name, qualified_name in built_in.items():
+        if f"{package}.{qualified_name}" == f"{cls.__module__}.{cls.__name__}":
+            return name
+    file = getattr(inspect.getmodule(cls), "__file__", None)
+    return f"{Path(file).absolute()}:{cls.__name__}" if file else cls.__name__
 
 
 def load_class(name: str, built_in: Mapping[str, str], package: str, base: str) -> Any:

@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
-from itertools import count
 from pathlib import Path
-from random import Random
-from threading import Event
-from time import monotonic, sleep
 from typing import Any, Final
 
 from dscheck._compat import aliases
@@ -19,35 +15,45 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.files import create_folder
 from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
+from dscheck.harness.account import NO_FINAL_READ
+from dscheck.harness.environment import Environment
+from dscheck.harness.plan import MILLISECOND, SECOND, Plan
+from dscheck.harness.recovery import RecoveryRules
+from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, WHOLE_FINAL_READS, Finding
-from dscheck.recording.accounting import Evidence, build_initial_header, store_account
+from dscheck.recording import load as real_load
+from dscheck.recording.accounting import (
+    build_account,
+    build_initial_header,
+    redact_account,
+    store_account,
+)
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAILOVER, POWER, SLOW_DISK, create_network, require_servers
-from dscheck.recording.health import count_nodes
-from dscheck.recording.nemesis import Nemesis
+from dscheck.recording.health import count_nodes, name_nodes
+from dscheck.recording.load import RealLoad
+from dscheck.recording.lookup import format_source
+from dscheck.recording.nodes import RealNodes
+from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
 from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
-from dscheck.recording.recovery import Recovery
-from dscheck.recording.routing import Router
+from dscheck.recording.real_clock import RealClock
+from dscheck.recording.systems import format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
-from dscheck.recording.workloads import get_workload_name
-from dscheck.recording.workloads.workload import Client, Progress, Workload, has_final_read, is_built_in
+from dscheck.recording.workloads import WORKLOADS, get_workload_name
+from dscheck.recording.workloads.workload import Progress, Workload, has_final_read, is_built_in
 
 HISTORY_FILE: Final = "history.jsonl"
 _METADATA_FILE: Final = "run.json"
 """The description of a run, written last."""
-_CLIENT_TIMEOUT_SECONDS: Final = 10.0
-"""The time limit for clients to complete their first operation, and to stop after the run."""
 _RECOVERY_TIMEOUT_SECONDS: Final = 30.0
 """The default of `Run.recovery_timeout`."""
-_FAULT_INTERVAL_SECONDS: Final = 0.5
-"""The fault-free time before each round of faults."""
-_RECONNECT_SECONDS: Final = 0.05
-"""A client's pause after losing its connection."""
+_FILL_INTERVAL: Final = SECOND // 4
+_RETRY_INTERVAL: Final = 20 * MILLISECOND
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -79,6 +85,8 @@ class Run:
     """The time limit for the system to work again after a fault, in seconds; 30 by default."""
     server_settings: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
     """Settings of the servers that dscheck starts, by their own names, such as `{"fsync": "off"}`."""
+    plan: Plan | None = field(default=None, repr=False)
+    """The faults to inject, from `plan_file.read_plan`, instead of drawing them. `faults` must have each."""
 
     @aliases.keywords({"told": "report"})
     def record(
@@ -87,7 +95,7 @@ class Run:
         """Record a history.
 
         Args:
-            into: The folder to create for the history, the logs and `run.json`.
+            into: The folder to create for the history, the logs, `plan.json` and `run.json`.
             report: Called with each progress message.
             numbered: Append the first unused number to the folder's name.
 
@@ -118,7 +126,7 @@ class Run:
                 **settings,
             ) as database,
         ):
-            self._check_faults(database)
+            self._check_faults(database, report)
             version = database.version()
             report(f"{version} is ready")
             if network.description:
@@ -143,15 +151,27 @@ class Run:
         return [fault for fault in self.faults if isinstance(fault, str)]
 
     @property
+    def _commands(self) -> list[CommandFault]:
+        return [fault for fault in self.faults if not isinstance(fault, str)]
+
+    @property
     def _fault_names(self) -> list[str]:
         return [fault if isinstance(fault, str) else fault.name for fault in self.faults]
 
-    def _check_faults(self, database: System) -> None:
-        for fault in self.faults:
-            if isinstance(fault, str):
-                require_servers(database)
-            else:
-                fault.check(database)
+    def _check_faults(self, database: System, report: Callable[[str], None]) -> None:
+        """Raise DscheckError unless the faults and the plan fit the system's nodes."""
+        names = name_nodes(count_nodes(database))
+        targets: dict[str, Sequence[str]] = dict.fromkeys(self._fault_names, names)
+        if self._built_in_faults:
+            require_servers(database)
+        for command in self._commands:
+            command.check(database)
+            if command._has_targets:
+                targets[command.name] = command._list_names(database)
+                if (count := len(targets[command.name])) < len(names):
+                    report(f"{command.name} can hit only the {count} named nodes, of {len(names)}")
+        if self.plan:
+            check_steps(self.plan, targets)
 
     def _validate(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
@@ -194,148 +214,124 @@ class Run:
     def _redact(self, text: str) -> str:
         return redact(text, [self.url])
 
+    def _build_header(self, database: System) -> dict[str, Any]:
+        workload = self.workload
+        header = workload._build_header(database, has_faults=bool(self.faults))
+        level = workload.verify_level or database.consistency_names.get(database.level)
+        hints = {
+            WHOLE_FINAL_READS: has_final_read(workload) and is_built_in(workload.finish),
+            "promised_level": level or f"{database.name}:{database.level}",
+        }
+        return build_initial_header({**header, "hints": {**hints, **header.get("hints", {})}})
+
     def _record_history(
         self, database: System, session: Session, history: Path, report: Callable[[str], None]
     ) -> dict[str, Any]:
-        """Write the history with its account, also after an error; return the fields for run.json."""
-        evidence = Evidence({name: [] for name in self._fault_names}, has_final_read(self.workload))
-        evidence.commands = set(self._fault_names) - set(self._built_in_faults)
-        recovery = Recovery(database, evidence, self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS)
+        """Write the history, its account and the plan, also after an error. Return fields for run.json."""
         recorder_class = Recorder if self.processes == 1 else SharedRecorder
-        header = self.workload._build_header(database, has_faults=bool(self.faults))
-        level = self.workload.verify_level or database.consistency_names.get(database.level)
-        hints = {
-            WHOLE_FINAL_READS: evidence.has_final_read and is_built_in(self.workload.finish),
-            "promised_level": level or f"{database.name}:{database.level}",
-        }
-        header = {**header, "hints": {**hints, **header.get("hints", {})}}
-        recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(header))
-        nemesis = Nemesis(self.faults, database, recorder, evidence, recovery, Random(self.seed), report)
+        recorder = recorder_class(history, no_effect=NoEffect, **self._build_header(database))
+        timeout, clock = self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS, RealClock()
+        nodes = RealNodes(database, self._commands, report, recorder, timeout)
+        options = {name: getattr(self, name) for name in ("clients", "processes", "rate", "seed")}
+        load = RealLoad(database, self.workload, recorder, clock, **options)
+        rules = RecoveryRules(
+            timeout=round(timeout * SECOND),
+            has_final_read=has_final_read(self.workload),
+            retry_interval=_RETRY_INTERVAL,
+            settle=round(database.settle_seconds * SECOND) if len(nodes.names) > 1 else None,
+        )
+        harness, findings = Harness(Environment(clock, nodes, load), rules), list[Finding]()
+        clock.check = load.raise_failure
         try:
-            with recorder:
-                self._drive(database, session, recorder, evidence, recovery, nemesis)
+            with recorder, closing(load):
+                load.start()
+                self._run_plan(harness, database, session, clock, nodes, load)
+                load.raise_failure()
         except FindingError as error:
-            evidence.findings.append(Finding(error.level, self._redact(str(error))))
-            report(evidence.findings[0].sentence)
+            findings.append(Finding(error.level, self._redact(str(error))))
+        except DscheckError as error:
+            if type(error) is DscheckError and self._redact(str(error)) != str(error):
+                raise DscheckError(self._redact(str(error))) from None
+            raise
         finally:
-            nemesis.collect_failures(self._redact)
-            account = evidence.build_account(history, self._redact) + Account(
-                allow_vacuous=self.allow_vacuous
+            failures = nodes.collect_failures(self._redact)
+            account = build_account(
+                history, harness, load, self.faults, has_finding=bool(failures or findings)
             )
-            store_account(account, history, evidence.failures, evidence.findings)
-        for failure in evidence.failures:
-            report(failure.sentence)
+            warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
+            account = redact_account(account, self._redact) + Account(
+                warnings=warnings, allow_vacuous=self.allow_vacuous
+            )
+            store_account(account, history, failures, findings)
+            self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))
+        for finding in (*findings, *failures):
+            report(finding.sentence)
         return {
             "account": account.to_json(),
-            "last_error": self._redact(evidence.progress.last_error),
-            NODE_FAILURES: [failure._asdict() for failure in evidence.failures],
-            FINDINGS: [finding._asdict() for finding in evidence.findings],
+            "last_error": self._redact(load.progress.last_error),
+            NODE_FAILURES: [failure._asdict() for failure in failures],
+            FINDINGS: [finding._asdict() for finding in findings],
         }
 
-    def _drive(
+    def _run_plan(
         self,
+        harness: Harness,
         database: System,
         session: Session,
-        recorder: Recorder,
-        evidence: Evidence,
-        recovery: Recovery,
-        nemesis: Nemesis,
+        clock: RealClock,
+        nodes: RealNodes,
+        load: RealLoad,
     ) -> None:
-        """Run the clients under faults until the time is up, let the system recover, and read everything."""
-        progress, shared_numbers, nodes = evidence.progress, count(1), count_nodes(database)
-        # Client n uses node n % nodes, so the final readers are numbered from the next multiple of `nodes`.
-        first_reader = (self.clients // nodes + 1) * nodes
-        unused_number = first_reader + nodes
-
-        def create_client(number: int, session: Session) -> Client:
-            # processes cannot share a counter, so there each client takes its own arithmetic progression
-            numbers = shared_numbers if self.processes == 1 else count(number, unused_number - 1)
-            rng = Random(f"{self.seed} {number}")
-            is_final = is_settled and is_built_in(self.workload.finish)  # a user's may read only a part
-            return Client(session, recorder, rng, progress, numbers, is_final=is_final)
-
-        def run_client(number: int, stop_event: Event) -> None:
-            client = create_client(number, database.session(number))
-            with closing(Router(client, number, database.session, nodes, unused_number)) as router:
-                self._run_steps(stop_event, router)
-
-        is_settled = False
-        clients = (
-            ClientThreads(run_client) if self.processes == 1 else ClientProcesses(run_client, self.processes)
-        )
-        try:
-            clients.start(range(1, self.clients + 1))
-            self._run_load(database, session, progress, clients, nemesis)
-            recovery.wait_for_each_function(clients)
-        finally:
-            # Even after Ctrl-C, the clients must stop before the servers do.
-            have_ended = clients.stop(_CLIENT_TIMEOUT_SECONDS)
-        failure: BaseException | None = clients.failure
-        if have_ended and not failure and nemesis.is_healed:
-            is_settled = recovery.wait_for_nodes()
-            if evidence.has_final_read:
-                if is_settled and nodes > 1:
-                    evidence.settle_seconds = database.settle_seconds
-                    sleep(database.settle_seconds)
-                failure = recovery.read_every_node(
-                    self.workload, create_client, first_reader, _CLIENT_TIMEOUT_SECONDS
-                )
-        if failure:
-            raise DscheckError(self._redact(str(failure))) if type(failure) is DscheckError else failure
-
-    def _run_load(
-        self,
-        database: System,
-        session: Session,
-        progress: Progress,
-        clients: ClientThreads | ClientProcesses,
-        nemesis: Nemesis,
-    ) -> None:
-        """Inject rounds of faults until the time is up, or until the system does not recover."""
-        deadline = monotonic() + self.seconds
+        """Wait until the clients work, and then run the given plan, or else rounds of faults."""
+        duration = round(self.seconds * SECOND)
+        harness.start(self.plan.steps if self.plan else ())
         if not database.has_leader:  # its first election may only be slow
-            wait_until(
-                lambda: progress.done > 0 or bool(clients.failure) or not nemesis.can_continue,
-                get_start_timeout(),
-            )
+            timeout = round(get_start_timeout() * SECOND)
+            clock.advance(timeout, lambda: load.progress.done > 0 or bool(nodes.list_failed()))
             database.has_leader = database.leader() is not None
         try:
-            self._wait_for_first_success(progress, clients)
+            self._wait_for_first_success(load.progress, load.clients)
         except DscheckError:
-            if nemesis.can_continue:  # otherwise a node has crashed, which is a finding
+            if not nodes.list_failed():  # otherwise a node has crashed, which is a finding
                 raise
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
-        while not clients.failure and nemesis.can_continue:
-            sleep(min(max(deadline - monotonic(), 0.0), _FAULT_INTERVAL_SECONDS))
-            nemesis.inject_each_fault(clients)
-            if monotonic() > deadline:
-                break
-            try:
-                self.workload.fill(session)
-            except expected_errors:  # retried in the next round
-                session.close()
+
+        def fill() -> None:
+            """Add rows for future keys, between faults."""
+            if harness.recovery_time is None and harness.elapsed < duration:
+                try:
+                    if not harness.nemesis.is_running_step:
+                        self.workload.fill(session)
+                except expected_errors:  # retried the next time
+                    session.close()
+                clock.schedule(clock.update() + _FILL_INTERVAL, fill)
+
+        clock.schedule(clock.update() + _FILL_INTERVAL, fill)
+        harness.run(
+            nodes.draw_rounds(() if self.plan else self._fault_names, harness, duration, self.seed), duration
+        )
+
+    def _save_plan(self, folder: Path, plan: Plan) -> None:
+        workload = self.workload
+        values = vars(self) | {"keys": workload.keys, "skew": workload.skew, "longest": workload.longest}
+        values["program"] = self.program and str(self.program)
+        saved = SavedPlan(
+            system=format_system_source(self.database),
+            has_url=bool(self.url),
+            system_options={name: values[name] for name in SYSTEM_OPTIONS},
+            workload=format_source(type(self.workload), WORKLOADS, "dscheck.recording.workloads"),
+            load_options={name: values[name] for name in LOAD_OPTIONS},
+            commands=[command.name for command in self._commands],
+            plan=plan,
+        )
+        write_plan(folder, saved)
 
     def _wait_for_first_success(self, progress: Progress, clients: ClientThreads | ClientProcesses) -> None:
         """Wait for a successful step, so that faults hit a working system. Raises DscheckError on timeout."""
-        if not wait_until(lambda: progress.done > 0 or bool(clients.failure), _CLIENT_TIMEOUT_SECONDS):
-            problem = f"{self.database.name} completed no operation within {_CLIENT_TIMEOUT_SECONDS:.0f} s"
+        timeout = real_load.CLIENT_TIMEOUT_SECONDS
+        if not wait_until(lambda: progress.done > 0 or bool(clients.failure), timeout):
+            problem = f"{self.database.name} completed no operation within {timeout:.0f} s"
             raise DscheckError(f"{problem}: {self._redact(progress.last_error) or 'no reply was received'}")
-
-    def _run_steps(self, stop_event: Event, router: Router) -> None:
-        """Run workload steps until stopped. Failed operations are recorded and do not end the client."""
-        pause, client = 0.0, router.choose_client()
-        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *client.session.errors)
-        while not stop_event.wait(pause):
-            pause = client.random.expovariate(self.rate / self.clients) if self.rate else 0.0
-            client = router.choose_client()
-            try:
-                self.workload.act(client)
-                client.progress.done += 1
-            except expected_errors as error:
-                client.handle_error(error)
-                router.handle(error)
-                if not client.session.is_open:
-                    pause = max(pause, _RECONNECT_SECONDS)
 
 
 @contextmanager

@@ -7,21 +7,23 @@ that finds all clients busy waits for one, and is skipped if that takes too long
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from math import ceil, inf
 from random import Random
 from typing import Any, Final, NamedTuple, NoReturn
 
+from dscheck.harness.account import count_outcomes
+from dscheck.harness.environment import FinalReads
 from dscheck.histories.capture import recorder as capture
-from dscheck.recording.accounting import count_outcomes
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Progress, summarize_error
 from dscheck.simulation.coroutines import Coroutine
 from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.requests import Request, RequestLog
 from dscheck.simulation.rpc import TIMEOUT, Body, NodeSession, Reply, RpcError, quote
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
@@ -43,15 +45,6 @@ class _ClientState:
     processes: capture.Client
     memory: dict[Any, Any]
     last_msg_id: int = 0
-    last_type: str = ""
-
-
-@dataclass(slots=True)
-class _Traffic:
-    """The times of the requests of one type to one node."""
-
-    last_reply: int = -1
-    later_requests: list[int] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,10 +131,7 @@ class Clients:
             self._workload.prepare(NodeSession(node_names[0], _refuse_request))
         self.recorder = SimulatedRecorder(self._workload.header, now)
         self.progress = Progress()
-        self.read_nodes: list[str] = []
-        """The nodes whose final read completed."""
-        self.unread_nodes: dict[str, str] = {}
-        """The last error of each node whose final read has only failed."""
+        self.final_reads, self.requests = FinalReads(), RequestLog()
         self.descriptions: dict[int, str] = {}
         """The requests of each step, by its number."""
         self._client_numbers, self._final_numbers = count(1), count(_FIRST_FINAL_STEP)
@@ -151,11 +141,10 @@ class Clients:
         self._final_memories: dict[str, dict[Any, Any]] = {node: {} for node in node_names}
         self._coroutines: list[Coroutine] = []
         self._idle_coroutines: list[Coroutine] = []
-        self._waiting: dict[tuple[str, int], _Step] = {}
-        """The suspended steps, by client and `msg_id`."""
+        self._waiting: dict[tuple[str, int], tuple[_Step, Request]] = {}
+        """The suspended steps and their requests, by client and `msg_id`."""
         self._unmatched: dict[str, Body] = {}
         """The last message to each client that is not a reply. It may explain a timeout."""
-        self._traffic = defaultdict[tuple[str, str], _Traffic](_Traffic)
 
     @property
     def is_idle(self) -> bool:
@@ -167,18 +156,9 @@ class Clients:
         """The number of ok, failed and unknown calls of each function."""
         return count_outcomes(self.recorder.lines)
 
-    def count_unanswered(self, since: int) -> dict[tuple[str, str], int]:
-        """Count the requests since a time, for each node and type that owes a reply and gave none since."""
-        return {
-            target: sum(time >= since for time in traffic.later_requests)
-            for target, traffic in self._traffic.items()
-            if traffic.later_requests and traffic.last_reply < since
-        }
-
     def reset_final_reads(self) -> None:
         """Let the next final read of each node start from the beginning."""
-        self.read_nodes.clear()
-        self.unread_nodes.clear()
+        self.final_reads = FinalReads()
         self._final_memories = {node: {} for node in self._nodes}
 
     def start_step(self, node: str, number: int) -> None:
@@ -197,8 +177,9 @@ class Clients:
         client, sender, body = message["dest"], message.get("src"), message["body"]
         if type(body.get("in_reply_to")) is not int:
             self._unmatched[client] = body
-        elif step := self._waiting.pop((client, body["in_reply_to"]), None):
-            self._traffic[step.client.node, step.client.last_type] = _Traffic(self._now())
+        elif (client, body["in_reply_to"]) in self._waiting:
+            step, request = self._waiting.pop((client, body["in_reply_to"]))
+            self.requests.add_reply(request, self._now())
             self._resume(step, Reply(str(sender) if sender in self._nodes else step.client.node, body))
 
     def close(self) -> None:
@@ -237,7 +218,9 @@ class Clients:
         self._start_queued_steps()
 
     def _time_out(self, client: str, msg_id: int) -> None:
-        if step := self._waiting.pop((client, msg_id), None):
+        if (client, msg_id) in self._waiting:
+            step, request = self._waiting.pop((client, msg_id))
+            request.has_timed_out = True
             message = f"{step.client.node} did not reply in time"
             if client in self._unmatched:
                 message += f'; {quote(self._unmatched[client])} has no integer "in_reply_to"'
@@ -259,9 +242,8 @@ class Clients:
             self.descriptions[step.number] = (f"{earlier}, then " if earlier else "") + _describe(request)
         client = step.client
         client.last_msg_id += 1
-        client.last_type = request["type"]
-        self._traffic[client.node, client.last_type].later_requests.append(self._now())
-        self._waiting[client.name, client.last_msg_id] = step
+        sent = self.requests.add_request((client.node, request["type"]), self._now())
+        self._waiting[client.name, client.last_msg_id] = step, sent
         self._schedule(self._now() + self._timeout, partial(self._time_out, client.name, client.last_msg_id))
         self._send(client.name, client.node, {**request, "msg_id": client.last_msg_id})
 
@@ -278,7 +260,7 @@ class Clients:
             step.client.memory,
             is_final=step.is_final and self._marks_final_reads,
         )
-        error = ""
+        error, position = "", dict(client.memory) if step.is_final else {}
         with locate_errors():
             try:
                 if step.is_final:
@@ -290,18 +272,9 @@ class Clients:
         if session.failure:
             raise session.failure
         if step.is_final:
-            self._record_final_read(node, error)
+            self.final_reads.add(node, error, has_advanced=client.memory != position)
         elif step.client.processes.idle:  # an indeterminate call does not release its process
             self._idle_clients[node].append(step.client)
-
-    def _record_final_read(self, node: str, error: str) -> None:
-        if node in self.read_nodes:
-            return
-        if error:
-            self.unread_nodes[node] = error
-        else:
-            self.unread_nodes.pop(node, None)
-            self.read_nodes.append(node)
 
 
 def _generate_unique_values(step: int) -> Iterator[int]:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import blake2b
-from heapq import heappop, heappush
-from itertools import count
+from heapq import heappop
 from math import inf
 from struct import Struct
 from time import monotonic, sleep
-from typing import Any, Final
+from typing import Final
 
 from dscheck.common.account import Doubt
 from dscheck.common.option_names import format_option
+from dscheck.harness.environment import Clock
 from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import Failure, Limit, RunEnded
 
@@ -21,20 +21,15 @@ _WINDOW: Final = 50 * MILLISECOND
 _TWO_INTEGERS: Final = Struct("<QQ")
 
 
-class EventQueue:
-    """Runs actions in the order of their times, and for equal times in the order of scheduling."""
+class EventQueue(Clock):
+    """The clock of a simulated run. It jumps to the next action, unless the nodes run in real time."""
 
     def __init__(self, *, is_virtual: bool, deadline: float | None) -> None:
-        self.now = 0
+        super().__init__()
         self.is_virtual = is_virtual
         self._deadline = inf if deadline is None else deadline
         self._origin = monotonic()
         self._failure: Failure | None = None
-        self._order = count()
-        self._events: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
-
-    def schedule(self, time: int, action: Callable[..., object], *arguments: Any) -> None:
-        heappush(self._events, (max(time, self.now), next(self._order), action, arguments))
 
     def fail_at(self, time: int, failure: Failure) -> None:
         """End the run after the events up to `time`, so that its trace shows them."""

@@ -13,12 +13,13 @@ from math import log
 from random import Random
 from typing import Final, NamedTuple
 
+from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND
 from dscheck.simulation.envelopes import Envelope, build_envelope, is_client
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import explain_message_limit
 from dscheck.simulation.settings import Settings
-from dscheck.simulation.trace import Fate, Fault, Message, RunEnded
+from dscheck.simulation.trace import Fate, Message, RunEnded
 
 _MIN_LATENCY: Final = 10 * MICROSECOND
 _LATENCIES: Final = (500 * MICROSECOND, 2 * MILLISECOND, 5 * MILLISECOND, 20 * MILLISECOND)

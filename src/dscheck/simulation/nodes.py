@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from dscheck.common.formatting import format_duration, shorten
+from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND, Trigger
 from dscheck.simulation.envelopes import SETUP_CLIENT, build_envelope, is_client, parse_envelope
 from dscheck.simulation.events import EventQueue, RandomStream
@@ -17,7 +18,7 @@ from dscheck.simulation.machines.machine import Chunk, Machine, Turn
 from dscheck.simulation.network import Network, Packet
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.settings import FILE_TRIGGERS, Settings
-from dscheck.simulation.trace import Failure, Fault, RunEnded
+from dscheck.simulation.trace import Failure, RunEnded
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""

@@ -10,9 +10,9 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
+from dscheck.harness.nemesis import Injection, Nemesis
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan, get_fault_kind
 from dscheck.simulation.envelopes import Envelope
-from dscheck.simulation.nemesis import Injection, Nemesis
 from dscheck.simulation.nodes import MAX_LOOKAHEAD
 from dscheck.simulation.plan import draw_amount, draw_log_uniform, draw_targets, draw_trigger
 from dscheck.simulation.settings import CRASHES, NODE_FAULTS

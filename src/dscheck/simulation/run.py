@@ -1,4 +1,4 @@
-"""Executes a plan: starts the nodes, runs the steps and the recovery phase, and collects what happened."""
+"""Executes a plan: starts the simulated nodes, runs the harness on them, and collects what happened."""
 
 from __future__ import annotations
 
@@ -6,15 +6,22 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from hashlib import sha256
 from itertools import count
+from random import Random
 from typing import Any, Final
 
-from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.account import Account, Doubt
+from dscheck.common.option_names import format_option
+from dscheck.harness.account import list_exercises
+from dscheck.harness.environment import Environment
+from dscheck.harness.nemesis import Injection
 from dscheck.harness.plan import SECOND, CallStep, Plan, Step, get_fault_kind
+from dscheck.harness.recovery import RecoveryRules
+from dscheck.harness.run import Harness
 from dscheck.histories.history import NODE_FAILURES, NodeFailure
 from dscheck.simulation.events import EventQueue
+from dscheck.simulation.faults import VIRTUAL_FAULTS, SimulatedNodes, describe_injection
+from dscheck.simulation.load import SimulatedLoad
 from dscheck.simulation.machines.machine import Caveats, Host
-from dscheck.simulation.nemesis import VIRTUAL_FAULTS, Injection, Nemesis
-from dscheck.simulation.recovery import Recovery
 from dscheck.simulation.rounds import Rounds
 from dscheck.simulation.rpc import MalformedReplyError
 from dscheck.simulation.settings import FAULTS, Settings
@@ -24,6 +31,10 @@ from dscheck.simulation.workloads import WorkloadFactory
 from dscheck.simulation.world import World
 
 _QUOTED_LOG_BYTES: Final = 2_000
+_STALE_SERVICE: Final = (
+    "seq-kv may return stale values at any time, as it did during final reads "
+    "(a node catches up by writing a new value to any key)"
+)
 
 
 def execute(
@@ -50,10 +61,27 @@ def execute(
     return execution.build_run(files)
 
 
+def _choose_rules(world: World, seed: int) -> RecoveryRules:
+    settings, needs_settling = world.settings, world.workload.needs_settling
+    return RecoveryRules(
+        timeout=settings.recovery_timeout,
+        has_final_read=world.workload.has_final_read,
+        retry_interval=SECOND // 2,
+        settle=settings.settle if needs_settling else None,
+        settle_advice=f" (if their retries or gossip take longer, raise {format_option('settle')})",
+        needs_every_node=needs_settling,
+        reads_first=needs_settling and Random(f"{seed} recovery").random() < 0.5,
+    )
+
+
 class _Execution:
     def __init__(self, world: World, plan: Plan) -> None:
-        self._world, self._plan, self._nemesis = world, plan, Nemesis(world)
-        self._start_time = self._recovery_time = 0
+        self._world, self._plan = world, plan
+        numbers = (step.number + 1 for step in plan.steps if isinstance(step, CallStep))
+        nodes = SimulatedNodes(world)
+        self._load = SimulatedLoad(world, nodes, count(max(world.settings.calls, max(numbers, default=0))))
+        self._harness = Harness(Environment(world.events, nodes, self._load), _choose_rules(world, plan.seed))
+        self._nemesis = self._harness.nemesis
         self._recovery_account = Account()
         self._cause: Failure | Limit | None = None
 
@@ -64,33 +92,19 @@ class _Execution:
             self._cause = end.cause
         except MalformedReplyError as error:
             self._cause = Failure("broken line", error.node, str(error))
-        self._nemesis.close()
 
     def _run_phases(self) -> None:
-        world, events, nemesis = self._world, self._world.events, self._nemesis
+        world, harness = self._world, self._harness
         for node in world.nodes.values():
             node.start()
         world.wait_for_setup(world.settings.init_timeout)
-
-        self._start_time = last_time = events.now
-        free_number = world.settings.calls
-        for step in self._plan.steps:
-            time = self._start_time + step.time
-            last_time = max(last_time, time)
-            if isinstance(step, CallStep):
-                events.schedule(time, world.clients.start_step, step.node, step.number)
-                free_number = max(free_number, step.number + 1)
-            else:
-                nemesis.schedule(time, step)
+        harness.start(self._plan.steps)
         if self._plan.rounds:
-            Rounds(world, nemesis, self._plan).start()
-        events.advance(last_time - events.now)
-        while nemesis.unhealed:
-            events.advance(SECOND, lambda: not nemesis.unhealed)
-
-        self._recovery_time = events.now
-        self._recovery_account = Recovery(world, nemesis, count(free_number)).run()
-        events.raise_pending_failure()
+            Rounds(world, self._nemesis, self._plan).start()
+        harness.run()
+        assumptions = (_STALE_SERVICE,) if self._load.has_stale_reads else ()
+        self._recovery_account = Account(assumptions=assumptions) + harness.build_account()
+        world.events.raise_pending_failure()
 
     def build_run(self, files: Mapping[str, Mapping[str, bytes]]) -> Run:
         world, account = self._world, self._build_account() + self._recovery_account
@@ -121,8 +135,8 @@ class _Execution:
             recovery_doubts=self._recovery_account.untested,
             caveats=caveats,
             latency=world.network.latency,
-            start_time=self._start_time,
-            recovery_time=self._recovery_time or world.events.now,
+            start_time=self._harness.start_time,
+            recovery_time=self._harness.recovery_time or world.events.now,
             simulated_time=world.events.now,
             digest=_compute_digest(world.network.messages, history),
         )
@@ -131,7 +145,7 @@ class _Execution:
         """Return the plan with the faults that were drawn during the run. It gives the same run again."""
         if not self._plan.rounds:
             return self._plan
-        steps = [*(injection.step for injection in self._nemesis.injections), *self._plan.steps]
+        steps = [*self._harness.list_fault_steps(), *self._plan.steps]
         return Plan(self._plan.seed, tuple(sorted(steps, key=lambda step: step.time)))
 
     def _describe(self, steps: Sequence[Step]) -> Iterator[str]:
@@ -141,15 +155,14 @@ class _Execution:
                 requests = self._world.clients.descriptions.get(step.number, "call (not reached)")
                 yield f"{step.node}: {requests}"
             else:
-                yield injections.get(step, Injection(step, 0)).describe()
+                yield describe_injection(injections.get(step, Injection(step, 0)))
 
     def _build_account(self) -> Account:
         """Whether each function succeeded and each fault struck is decided over all runs, not here."""
-        outcomes, faults = sorted(self._world.clients.outcomes.items()), self._nemesis.faults
-        exercised = [Exercise(f"{name} call", sum(parts.values()), dict(parts)) for name, parts in outcomes]
-        for kind in sorted({fault.kind for fault in faults}):
-            strikes = [fault.has_struck for fault in faults if fault.kind == kind]
-            exercised.append(Exercise(f"{kind} fault", len(strikes), {"struck": sum(strikes)}))
+        begun = [one for one in self._nemesis.injections if one.fault]
+        kinds = sorted({one.step.kind for one in begun})
+        faults = {kind: [one for one in begun if one.step.kind == kind] for kind in kinds}
+        exercised = list_exercises(self._world.clients.outcomes, faults)
         doubts = [self._cause.doubt] if isinstance(self._cause, Limit) else []
         if not self._world.events.is_virtual:
             doubts += [

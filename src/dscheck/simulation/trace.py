@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
-from dscheck.harness.plan import Plan, get_fault_kind
+from dscheck.harness.environment import Fault
+from dscheck.harness.plan import Plan
 from dscheck.simulation.machines.machine import Caveats, Chunk
 from dscheck.simulation.settings import Settings
 
@@ -26,24 +27,6 @@ class Message:
     sent: int
     received: int | None = None
     fate: Fate = "pending"
-
-
-@dataclass(slots=True, eq=False)
-class Fault:
-    """One occurrence of a fault."""
-
-    name: str
-    begin: int
-    end: int
-    nodes: tuple[str, ...]
-    """Its targets. For a partition, the nodes that lose the most links."""
-    detail: str = ""
-    has_struck: bool = False
-    """Whether it affected a message or a running program."""
-
-    @property
-    def kind(self) -> str:
-        return get_fault_kind(self.name)
 
 
 class Failure(NamedTuple):

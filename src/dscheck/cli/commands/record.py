@@ -12,6 +12,7 @@ from urllib.parse import quote
 import click
 
 from dscheck.cli.options.common import parse_seconds, strictness_options
+from dscheck.cli.options.saved_plan import apply_plan
 from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.options.server_settings import parse_server_settings
 from dscheck.cli.output.console import show
@@ -28,7 +29,7 @@ from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
-from dscheck.recording.systems import resolve_system
+from dscheck.recording.systems import format_system_source, resolve_system
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 
 if TYPE_CHECKING:
@@ -87,6 +88,13 @@ _OPTIONS: Final = (
         multiple=True,
         type=click.Choice(list(FAULTS)),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}.",
+    ),
+    _system_option(
+        "--plan",
+        type=click.Path(path_type=Path),
+        metavar="DIR",
+        help="The folder of an earlier run, whose faults are injected again. It also supplies the workload "
+        "and the options that are not given.",
     ),
     _system_option(
         "--start-timeout",
@@ -214,7 +222,7 @@ _OPTIONS: Final = (
 @stack(*_OPTIONS)
 @_outputs
 @click.pass_context
-def record(ctx: click.Context, /, target: str, name: str | None, into: Path | None, **options: Any) -> None:
+def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any) -> None:
     """Run a workload against a real SYSTEM and record the history of its clients' operations.
 
     SYSTEM is sqlite, duckdb, postgres, postgres-replica, mariadb, mysql, etcd, zookeeper, redis,
@@ -231,7 +239,9 @@ def record(ctx: click.Context, /, target: str, name: str | None, into: Path | No
     if options["endpoint"] is not None:
         url = _add_endpoint(url, options["endpoint"])
     system = system.identify(url)
-    name = name or system.default_workload
+    if options["plan"]:
+        options = apply_plan(ctx, options["plan"], format_system_source(system), options)
+    name = options.pop("name") or system.default_workload
     workload = load_workload_class(name)(options["keys"], skew=options["skew"], longest=options["longest"])
     faults = (*options["faults"], *_build_command_faults(options))
     run = from_arguments(

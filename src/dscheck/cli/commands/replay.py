@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -33,8 +35,9 @@ from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
-from dscheck.common.stored import RESULT
+from dscheck.common.stored import RECORDING_PLAN, RESULT
 from dscheck.common.text import Line
+from dscheck.common.verdict import Verdict
 
 _outputs: Final = Outputs(*DIAGRAMS)
 _ORIGIN_SHAPE: Final = {
@@ -80,7 +83,8 @@ def replay(
     If the catalogue's model has been corrected since FILE was saved, its revision of that time is used.
 
     FILE can also be a folder that `dscheck simulate` saved. Its plan is run with the command that is stored
-    there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`.
+    there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`. The folder of a
+    real run is recorded again with the same faults, as by `dscheck record SYSTEM --plan FILE --verify`.
 
     The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
     not prove the model correct.
@@ -90,6 +94,12 @@ def replay(
         output_files = _outputs.pop_files(options, inputs=[file])
         if model or step or as_test or output_files.keys() - {"html"}:
             raise click.UsageError("a simulated run takes only --workload, --into, --html and -- COMMAND")
+        if file.is_dir() and _is_recorded(file):
+            if output_files or simulation_options["command"] or simulation_options["workload"]:
+                raise click.UsageError(
+                    "a recorded run takes only --into; for more, use `dscheck record --plan`"
+                )
+            ctx.exit(_record_again(ctx, file, simulation_options["into"]))
         ctx.exit(_replay_simulation(file, output_files, simulation_options))
     if step and as_test:
         raise click.UsageError("--step and --as-test cannot be combined; choose one")
@@ -109,6 +119,40 @@ def replay(
     else:
         show(outcome.lines(), err=_outputs.uses_stdout(output_files))
     ctx.exit(outcome.verdict.exit_code)
+
+
+def _is_recorded(folder: Path) -> bool:
+    """Whether `record` has written the folder. An interrupted run has a plan, but no `run.json`."""
+    with suppress(OSError):
+        return (folder / "run.json").exists() or RECORDING_PLAN.name.encode() in (
+            folder / "plan.json"
+        ).read_bytes()[:100]
+    return False
+
+
+def _record_again(ctx: click.Context, folder: Path, into: Path | None) -> int:
+    """Record and check the plan of a real run, and return the exit status."""
+    from dscheck.cli.commands.record import record  # lazily: the systems load slowly
+    from dscheck.recording.plan_file import read_plan
+
+    saved = read_plan(folder)
+    arguments = ["URL" if saved.has_url else saved.system, "--plan", str(folder), "--verify"]
+    if saved.has_url or saved.commands:
+        arguments += [word for name in saved.commands for word in ("--fault-command", name, "INJECT", "HEAL")]
+        raise DscheckError(
+            "a plan stores no URL and no commands, since they may have passwords: "
+            f"give them again, as in `dscheck record {shlex.join(arguments)}`"
+        )
+    arguments += ["--into", str(into)] if into else []
+    show([Line("note", f"running: dscheck record {shlex.join(arguments)}")], err=True)
+    try:
+        with record.make_context("record", arguments, parent=ctx.parent) as record_ctx:
+            record.invoke(record_ctx)
+    except click.exceptions.Exit as end:
+        if end.exit_code:
+            return end.exit_code
+    show([Line("note", "real runs do not repeat exactly, so one that passes leaves the verdict undecided")])
+    return Verdict.UNDECIDED.exit_code
 
 
 def _replay_simulation(folder: Path, output_files: dict[str, Path], options: dict[str, Any]) -> int:

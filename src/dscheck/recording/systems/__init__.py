@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact, redact_command_line
-from dscheck.recording.lookup import load_class
+from dscheck.recording.lookup import format_source, load_class
 from dscheck.recording.systems.urls import parse_url
 
 if TYPE_CHECKING:
@@ -71,6 +71,11 @@ def resolve_database(target: str) -> tuple[type[Database], str]:
     if 1 not in system.sizes:
         raise DscheckError(f"schedules run on a single server, but {system.name} has several")
     return system, url
+
+
+def format_system_source(system: type[System]) -> str:
+    """Return the name or the file from which a system is loaded."""
+    return format_source(system, SYSTEMS, __name__)
 
 
 def load_system_class(name: str) -> type[System]:

@@ -14,8 +14,9 @@ from typing import Any, Final
 
 from dscheck.consistency.reports.anomaly_groups import group_anomalies
 from dscheck.consistency.verification import Verification
+from dscheck.harness.environment import Fault
 from dscheck.simulation.envelopes import is_client
-from dscheck.simulation.trace import Fault, Message, Run
+from dscheck.simulation.trace import Message, Run
 
 _HEADER_FIELDS: Final = ("type", "msg_id", "in_reply_to")
 

@@ -9,8 +9,8 @@ from typing import Literal
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
+from dscheck.harness.account import NO_FINAL_READ
 from dscheck.harness.plan import SECOND, get_fault_kind
-from dscheck.recording.accounting import NO_FINAL_READ
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial

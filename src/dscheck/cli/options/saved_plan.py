@@ -1,0 +1,54 @@
+"""`record --plan`: the options that a saved run supplies."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.faults import FAULTS
+from dscheck.recording.plan_file import read_plan
+
+
+def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, Any]) -> dict[str, Any]:
+    """Return `options` with the plan's faults, and its values for the options that were not given.
+
+    The level, program and settings of a plan apply only to its own system.
+    """
+    saved = read_plan(path)
+    if options["faults"]:
+        raise click.UsageError(f"--plan names the faults: remove --fault, or edit the steps in {path}")
+    planned = set(saved.faults)
+    given = {name for name, _, _ in options["fault_commands"]}
+    if missing := planned.intersection(saved.commands) - given:
+        raise DscheckError(
+            "a plan stores no commands, since they may have passwords: "
+            f"add `--fault-command {min(missing)} INJECT HEAL`"
+        )
+    if extra := given - planned:
+        raise DscheckError(f"the plan has no step of the fault {min(extra)}: remove that `--fault-command`")
+    stored = {**saved.load_options, "name": saved.workload, "seed": saved.plan.seed}
+    stored |= saved.system_options if system == saved.system else {"nodes": saved.system_options["nodes"]}
+    stored["nodes"] = stored["nodes"] or None
+    values = {
+        name: value
+        for name, value in stored.items()
+        if ctx.get_parameter_source(name) is ParameterSource.DEFAULT
+    }
+    _check_ranges(ctx, values, path)
+    faults = tuple(name for name in saved.faults if name in FAULTS and name not in given)
+    return {**options, **values, "faults": faults, "plan": saved.plan}
+
+
+def _check_ranges(ctx: click.Context, values: dict[str, Any], path: Path) -> None:
+    """A plan may have been edited, so check its numbers as if they had been typed."""
+    for option in ctx.command.params:
+        value = values.get(option.name or "")
+        if isinstance(value, int | float) and isinstance(option.type, click.IntRange | click.FloatRange):
+            try:
+                option.type.convert(value, option, ctx)
+            except click.BadParameter as error:
+                raise DscheckError(f"{path} has an invalid {option.name}: {error.message}") from None

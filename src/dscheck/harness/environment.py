@@ -1,0 +1,246 @@
+"""What the harness needs from a real or a simulated system: a clock, nodes, and a load of clients.
+
+Times are in nanoseconds.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from heapq import heappush
+from itertools import count
+from typing import Any, NamedTuple
+
+from dscheck.common.account import Doubt
+from dscheck.harness.plan import CallStep, FaultStep, get_fault_kind
+from dscheck.histories.capture.recorder import Recorder
+
+
+class Clock(ABC):
+    """Runs actions in the order of their times, and for equal times in the order of scheduling."""
+
+    def __init__(self) -> None:
+        self.now = 0
+        self._order = count()
+        self._events: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
+
+    def schedule(self, time: int, action: Callable[..., object], *arguments: Any) -> None:
+        heappush(self._events, (max(time, self.now), next(self._order), action, arguments))
+
+    @abstractmethod
+    def advance(self, duration: int, until: Callable[[], bool] | None = None) -> bool:
+        """Run actions for `duration`, and return True as soon as the condition holds."""
+
+    def update(self) -> int:
+        """Return `now`, including the real time that has passed outside of `advance`."""
+        return self.now
+
+
+@dataclass(slots=True, eq=False)
+class Fault:
+    """One occurrence of a fault."""
+
+    name: str
+    begin: int
+    end: int
+    nodes: tuple[str, ...]
+    """Its targets. For a simulated partition, the nodes that lose the most links."""
+    detail: str = ""
+    has_struck: bool = False
+    """Whether it took effect: it hit a message, a sync or a running program, or its command succeeded."""
+    is_over: bool = False
+    """Whether there is no reason to wait before healing it, as after a command that failed."""
+
+    @property
+    def kind(self) -> str:
+        return get_fault_kind(self.name)
+
+
+class Nodes(ABC):
+    """The nodes of a system, and the network between them."""
+
+    names: Sequence[str]
+    election_time = 0
+    """Once a node has failed, the others get only this long to work again."""
+    max_clock_offset = 0
+    """How far any clock was off. A timer on the wall clock may be that late after the healing."""
+    interruption: Doubt | None = None
+    """Why no further fault may be injected, unless a node has failed."""
+    is_healed = True
+    """False if a fault may still be in effect after its end."""
+
+    @abstractmethod
+    def find_leader(self, step: FaultStep) -> str:
+        """Return the leader, or the node that takes its place. The order of `step.nodes` breaks ties."""
+
+    @abstractmethod
+    def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[object]:
+        """Set the fault's `detail`, and return a context in which it is active and sets `has_struck`.
+
+        `time` is the one that `accept` was given.
+        """
+
+    @abstractmethod
+    def is_healthy(self) -> bool:
+        """Whether all nodes are up, and agree on a leader if they are known to have one."""
+
+    def accept(self, step: FaultStep, time: int) -> bool:
+        """Take note of a step that is due at this time, and return whether it can be injected."""
+        return True
+
+    def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
+        """Run the action after the node's events that trigger a step.
+
+        Returns a function that stops watching, and returns whether the action has not been triggered.
+        """
+        return lambda: True
+
+    def is_ready_for(self, step: FaultStep) -> bool:
+        """Whether a step with the trigger `healthy` can begin."""
+        return self.is_healthy()
+
+    def give_up(self, step: FaultStep) -> None:  # noqa: B027
+        """Report that the nodes did not become ready for a step."""
+
+    def finish_healing(self, timeout: int) -> None:  # noqa: B027
+        """Wait for nodes that are still starting after the end of a fault."""
+
+    def list_failed(self) -> Sequence[str]:
+        """Return the nodes that have exited by themselves, or have not come back after a fault."""
+        return ()
+
+    def list_silent(self) -> Sequence[str]:
+        """Return the nodes that do not respond to a health check."""
+        return ()
+
+
+class Unanswered(NamedTuple):
+    """Requests that a node has ignored, without answering a later one like them."""
+
+    node: str
+    request: str
+    """Such as "cas request"."""
+    sent: int
+    """How many of them were sent during the recovery phase."""
+
+
+@dataclass(slots=True)
+class FinalReads:
+    """The results of the attempts to read all data from each node."""
+
+    completed: list[str] = field(default_factory=list)
+    errors: dict[str, str] = field(default_factory=dict)
+    """The last error of each node."""
+    redirecting: set[str] = field(default_factory=set)
+    """The nodes that have replied that they do not serve clients."""
+    progress: int = 0
+    """The number of failed attempts that have read a part of the data, which the next need not read."""
+
+    def add(self, node: str, error: str = "", *, has_advanced: bool = False) -> None:
+        """Enter the end of an attempt. Without an error, it is complete."""
+        if error:
+            self.errors[node] = error
+            self.progress += has_advanced
+        elif node not in self.completed:
+            self.completed.append(node)
+
+
+class Load(ABC):
+    """The clients, which perform the steps of a workload and record them."""
+
+    recorder: Recorder
+    final_reads: FinalReads
+    advice_on_answers = ""
+    """What follows "look for a deadlock" if a node ignores its requests."""
+
+    @abstractmethod
+    def start_step(self, step: CallStep) -> None:
+        """Start a call of the plan."""
+
+    @abstractmethod
+    def count_successes(self) -> int:
+        """Return the number of successful operations so far."""
+
+    @abstractmethod
+    def begin_recovery(self) -> None:
+        """From now on, only new replies show that the system works."""
+
+    @abstractmethod
+    def list_unrecovered(self) -> Mapping[str, str]:
+        """Return the functions that once succeeded, but not since the last fault, with their last errors."""
+
+    @abstractmethod
+    def list_unanswered(self) -> Sequence[Unanswered]:
+        """Return the requests for which nodes owe an answer."""
+
+    @abstractmethod
+    def probe(self, node: str) -> None:
+        """Let a further call reach a node, and wait a moment for its result."""
+
+    @abstractmethod
+    def wait_until_idle(self, timeout: int) -> bool:
+        """Wait for the calls and final reads that the harness has started, and return whether all ended."""
+
+    @abstractmethod
+    def reset_final_reads(self, *, is_settled: bool) -> None:
+        """Let the next final reads start from the beginning. `is_settled`: the replicas should agree."""
+
+    @abstractmethod
+    def start_final_read(self, node: str) -> None:
+        """Start an attempt that goes on where the node's previous one failed."""
+
+    def list_owing_nodes(self) -> Sequence[str]:
+        """Return the nodes that owe an answer."""
+        return [one.node for one in self.list_unanswered()]
+
+    def has_untried_function(self) -> bool:
+        """Whether some function has not succeeded during recovery, though it may only be rare."""
+        return False
+
+    def is_unavailable(self) -> bool:
+        """Whether the nodes are active, but no call has succeeded since the last fault."""
+        return False
+
+    def stop(self) -> bool:
+        """Stop the clients that run on their own, and return whether all have ended."""
+        return True
+
+    def end_final_reads(self, timeout: int) -> None:  # noqa: B027
+        """Called after the final reads, also if there are none. `timeout` is the time to recover."""
+
+
+class Environment(NamedTuple):
+    clock: Clock
+    nodes: Nodes
+    load: Load
+
+
+class Deadline:
+    """The end of a wait for the system. It comes sooner once a node has failed, which is a finding anyway."""
+
+    def __init__(self, environment: Environment, duration: int) -> None:
+        self._clock, self._nodes = environment.clock, environment.nodes
+        self._end = self._clock.update() + duration
+
+    def shorten(self, duration: int) -> None:
+        self._end = min(self._end, self._clock.update() + duration)
+
+    @property
+    def has_passed(self) -> bool:
+        if self._nodes.list_failed():
+            self.shorten(self._nodes.election_time)
+        return self._clock.update() >= self._end
+
+    def wait_for(self, condition: Callable[[], bool]) -> bool:
+        """Return whether the condition has come to hold in time."""
+        is_met = False
+
+        def is_over() -> bool:
+            nonlocal is_met
+            is_met = condition()
+            return is_met or self.has_passed
+
+        self._clock.advance(max(0, self._end - self._clock.update()), is_over)
+        return is_met

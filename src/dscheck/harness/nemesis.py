@@ -1,0 +1,170 @@
+"""The nemesis: injects and heals the faults of a plan, and records them in the history."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import count
+from types import TracebackType
+from typing import Final, Self
+
+from dscheck.harness.environment import Deadline, Environment, Fault
+from dscheck.harness.partitions import PARTITIONS
+from dscheck.harness.plan import SECOND, FaultStep
+
+MAX_TRIGGER_WAIT: Final = SECOND // 2
+"""After this time, a fault begins without the event that it waits for."""
+
+
+@dataclass(slots=True, eq=False)
+class Injection:
+    """A step that is scheduled for a time on the run's clock."""
+
+    step: FaultStep
+    time: int
+    is_skipped: bool = False
+    fault: Fault | None = None
+    """None until it begins."""
+    watched_node: str = ""
+    """The node whose event has triggered it, if one has."""
+    recovery_time: int | None = None
+    """For a step that runs alone, the time from its end to the next successful operation, if any."""
+    label: str = ""
+    """Its name in the history, which pairs a beginning and an end by name."""
+    effects: ExitStack = field(default_factory=ExitStack)
+
+    @property
+    def has_struck(self) -> bool:
+        return self.fault is not None and self.fault.has_struck
+
+    @property
+    def is_unrecovered(self) -> bool:
+        """Whether it ran alone and took effect, and no operation succeeded after it."""
+        return self.step.trigger == "healthy" and self.has_struck and self.recovery_time is None
+
+
+class Nemesis:
+    """Use it as a context: on an exception, each active fault runs its clean-up and is recorded as ended."""
+
+    def __init__(self, environment: Environment) -> None:
+        self._environment = environment
+        self._clock, self._nodes, self._load = environment
+        self._active: dict[str, Injection] = {}
+        self.injections: list[Injection] = []
+        self.faults: list[Fault] = []
+        """In the order in which they began."""
+        self.unhealed = 0
+        """The number of scheduled faults that have not ended."""
+        self.is_running_step = False
+        """Whether `run_alone` is waiting for the nodes, a fault or the recovery from it."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        with ExitStack() as stack:
+            for injection in reversed(self._active.values()):
+                assert injection.fault is not None
+                injection.fault.end = self._clock.update()
+                stack.callback(injection.effects.__exit__, kind, error, traceback)
+            self._active.clear()
+
+    @property
+    def can_continue(self) -> bool:
+        """Whether the system has recovered from each step that ran alone, and no node has failed."""
+        if self._nodes.interruption or self._nodes.list_failed():
+            return False
+        return not (self.injections and self.injections[-1].is_unrecovered)
+
+    def schedule(self, time: int, step: FaultStep) -> Injection:
+        """Plan a step, which may overlap others."""
+        injection = Injection(step, time, is_skipped=not self._nodes.accept(step, time))
+        self.injections.append(injection)
+        if not injection.is_skipped:
+            self.unhealed += 1
+            self._clock.schedule(time, self._arm, injection)
+        return injection
+
+    def run_alone(self, step: FaultStep, timeout: int) -> None:
+        """Wait for healthy nodes, inject and heal a step, and wait for an operation to succeed."""
+        self.is_running_step = True
+        is_ready = Deadline(self._environment, timeout).wait_for(partial(self._nodes.is_ready_for, step))
+        if self._nodes.list_failed():
+            pass
+        elif is_ready:
+            injection = self.schedule(self._clock.update(), step)
+            self.wait_until_healed()
+            if injection.has_struck and self._nodes.is_healed:
+                injection.recovery_time = self._wait_for_success(timeout)
+        else:
+            self.injections.append(Injection(step, self._clock.update(), is_skipped=True))
+            self._nodes.give_up(step)
+        self.is_running_step = False
+
+    def wait_until_healed(self) -> None:
+        while self.unhealed:
+            self._clock.advance(SECOND, lambda: not self.unhealed)
+
+    def end_early(self, injection: Injection, time: int) -> None:
+        """Shorten a step, unless it ends by then anyway, or a trigger decides when it begins."""
+        duration = time - injection.time
+        if injection.step.trigger == "time" and duration < injection.step.duration:
+            injection.step = replace(injection.step, duration=duration)
+            self._clock.schedule(time, self._end, injection)
+
+    def _wait_for_success(self, timeout: int) -> int | None:
+        start, before = self._clock.update(), self._load.count_successes()
+        deadline = Deadline(self._environment, timeout)
+        has_succeeded = deadline.wait_for(lambda: self._load.count_successes() != before)
+        return self._clock.update() - start if has_succeeded else None
+
+    def _arm(self, injection: Injection) -> None:
+        step = injection.step
+        targets = self._choose_targets(step)
+        if step.trigger in ("time", "healthy"):
+            self._begin(injection, targets)
+            return
+
+        def begin_after_trigger() -> None:
+            injection.watched_node = targets[0]
+            self._begin(injection, targets)
+
+        stop_watching = self._nodes.watch(targets[0], step, begin_after_trigger)
+
+        def begin_without_trigger() -> None:
+            if stop_watching():
+                self._begin(injection, targets)
+
+        self._clock.schedule(self._clock.now + MAX_TRIGGER_WAIT, begin_without_trigger)
+
+    def _choose_targets(self, step: FaultStep) -> tuple[str, ...]:
+        """Return the leader alone for `kill:leader`, and all nodes, the leader first, for a partition."""
+        if step.fault in PARTITIONS:
+            return tuple(dict.fromkeys((self._nodes.find_leader(step), *step.nodes, *self._nodes.names)))
+        return (self._nodes.find_leader(step),) if step.fault.endswith(":leader") else step.nodes
+
+    def _begin(self, injection: Injection, targets: tuple[str, ...]) -> None:
+        step, now = injection.step, self._clock.update()
+        fault = injection.fault = Fault(step.fault, now, now + step.duration, targets)
+        effect = self._nodes.prepare(step, injection.time, fault)
+        labels = (fault.name if number == 1 else f"{fault.name} ({number})" for number in count(1))
+        injection.label = next(label for label in labels if label not in self._active)
+        self._active[injection.label] = injection
+        self.faults.append(fault)
+        injection.effects.enter_context(self._load.recorder.fault(injection.label, fault.detail))
+        injection.effects.enter_context(effect)
+        self._clock.schedule(
+            self._clock.update() + (0 if fault.is_over else step.duration), self._end, injection
+        )
+
+    def _end(self, injection: Injection) -> None:
+        if self._active.get(injection.label) is not injection:
+            return
+        assert injection.fault is not None
+        injection.effects.close()
+        del self._active[injection.label]
+        injection.fault.end = self._clock.update()
+        self.unhealed -= 1

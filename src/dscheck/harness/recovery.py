@@ -1,0 +1,207 @@
+"""The end of a run: waits until the healed system works again, and then reads everything from every node.
+
+Every acknowledged write is accounted for by a complete final read, and every request by an answer to it or
+to a later one like it. Otherwise the account has a doubt, and the run does not hold.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import cycle
+from typing import Final
+
+from dscheck.common.account import Account, Doubt
+from dscheck.harness.account import suggest_waiting
+from dscheck.harness.environment import Deadline, Environment
+from dscheck.harness.plan import SECOND
+
+_OVERTIME: Final = 2 * SECOND
+"""The time limit for waits that need not succeed: for a rare function, and for a final read to spare."""
+_MAX_EXTENSIONS: Final = 10
+"""A final read that makes progress between its errors gets the time limit this many times."""
+MIN_IGNORED: Final = 3
+"""Fewer requests without a reply do not show that a node is stuck."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecoveryRules:
+    """How a run ends. Times are in nanoseconds."""
+
+    timeout: int
+    """The time limit for each wait."""
+    has_final_read: bool
+    retry_interval: int
+    """The pause between attempts at a final read."""
+    settle: int | None = None
+    """The time in which replicas catch up before the final reads; None if they need none."""
+    settle_advice: str = ""
+    needs_every_node: bool = False
+    """Whether the replicas must converge. Otherwise one is enough, since a follower may refuse clients."""
+    reads_first: bool = False
+    """Whether to read before further calls too, since a write may repair a lost update."""
+
+
+class Recovery:
+    """Run it after the last step of the plan. The account is valid even if an exception has ended it."""
+
+    def __init__(self, environment: Environment, rules: RecoveryRules) -> None:
+        self._environment, self._rules = environment, rules
+        self._clock, self._nodes, self._load = environment
+        self._had_faults = self._has_probed = self._has_settled = False
+        self._have_calls_ended = self._is_healthy = True
+        self._silent_nodes: list[str] = []
+
+    @property
+    def _timeout(self) -> int:
+        return self._rules.timeout + self._nodes.max_clock_offset
+
+    def run(self, *, had_faults: bool) -> None:
+        self._had_faults = had_faults
+        self._nodes.finish_healing(self._timeout)
+        self._load.begin_recovery()
+        reads_first = had_faults and self._rules.reads_first
+        if reads_first:
+            self._finish()
+        if not reads_first or self._list_nodes_to_probe():
+            self._probe()
+            self._finish()
+
+    def _list_nodes_to_probe(self) -> list[str]:
+        if self._had_faults and self._load.list_unrecovered():
+            return list(self._nodes.names)
+        return list(self._load.list_owing_nodes())
+
+    def _probe(self) -> None:
+        """Make further calls until each function has succeeded again, and no node owes an answer."""
+        deadline, overtime = (Deadline(self._environment, time) for time in (self._timeout, _OVERTIME))
+        self._has_probed = True
+        for name in cycle(self._nodes.names):
+            wanted = self._list_nodes_to_probe()
+            if not wanted and self._load.has_untried_function() and not overtime.has_passed:
+                wanted = [name]
+            if not wanted:  # a node may get stuck in one of the last calls
+                self._load.wait_until_idle(self._timeout)
+                wanted = self._list_nodes_to_probe()
+            if deadline.has_passed or not wanted:
+                return
+            if name in wanted:
+                self._load.probe(name)
+
+    def _finish(self) -> None:
+        """Let the calls end and the replicas catch up, and take the final reads."""
+        self._have_calls_ended = self._load.stop() and self._load.wait_until_idle(self._timeout)
+        if self._have_calls_ended and self._nodes.is_healed:
+            self._wait_for_nodes()
+            if self._rules.has_final_read:
+                if self._is_healthy and self._rules.settle is not None:
+                    self._clock.advance(self._rules.settle + self._nodes.max_clock_offset)
+                    self._has_settled = True
+                self._read_every_node()
+        self._load.end_final_reads(self._timeout)
+
+    def _wait_for_nodes(self) -> None:
+        nodes, deadline = self._nodes, Deadline(self._environment, self._timeout)
+        is_known = deadline.wait_for(lambda: bool(nodes.list_failed()) or nodes.is_healthy())
+        self._is_healthy = is_known and not nodes.list_failed()
+        self._silent_nodes = [] if is_known else list(nodes.list_silent())
+
+    def _read_every_node(self) -> None:
+        self._load.reset_final_reads(is_settled=self._is_healthy)
+        is_hopeless = self._has_probed and self._had_faults and self._load.is_unavailable()
+        for _ in range(_MAX_EXTENSIONS):
+            progress = self._load.final_reads.progress
+            self._retry_reads(Deadline(self._environment, _OVERTIME if is_hopeless else self._timeout))
+            if self._has_read_enough() or self._load.final_reads.progress == progress:
+                return
+
+    def _retry_reads(self, deadline: Deadline) -> None:
+        while self._have_calls_ended:
+            for name in self._list_unread():
+                self._load.start_final_read(name)
+            self._have_calls_ended = self._load.wait_until_idle(self._timeout)
+            if not self._list_unread():
+                return
+            if self._has_read_enough() and not self._load.list_owing_nodes():
+                deadline.shorten(_OVERTIME)
+            self._clock.advance(self._rules.retry_interval)
+            if deadline.has_passed:
+                return
+
+    def _list_unread(self) -> list[str]:
+        """A node that has failed need not be read, nor one that redirects clients to another that was."""
+        reads = self._load.final_reads
+        exempt = {
+            *reads.completed,
+            *self._nodes.list_failed(),
+            *(reads.redirecting if reads.completed else ()),
+        }
+        return [name for name in self._nodes.names if name not in exempt]
+
+    def _has_read_enough(self) -> bool:
+        if self._rules.needs_every_node:
+            return not self._list_unread()
+        return bool(self._load.final_reads.completed)
+
+    def build_account(self) -> Account:
+        rules = self._rules
+        assumptions = []
+        if self._has_settled and rules.settle:
+            assumptions.append(
+                f"the replicas caught up in the {rules.settle / SECOND:g} s without faults or calls before "
+                f"the final reads{rules.settle_advice}"
+            )
+        doubts = list(self._find_unread_data())
+        if not self._nodes.list_failed():  # that is a finding, and explains these symptoms
+            doubts = [*self._find_symptoms(), *doubts, *self._find_stuck_nodes()]
+        return Account(
+            assumptions=tuple(assumptions), untested=tuple(doubts), warnings=tuple(self._find_warnings())
+        )
+
+    def _find_symptoms(self) -> Iterator[Doubt]:
+        for name in self._silent_nodes:
+            yield Doubt(f"{name} did not respond at the end of the run", suggest_waiting())
+        if self._had_faults:
+            for function, error in self._load.list_unrecovered().items():
+                last_error = f" (last error: {error})" if error else ""
+                yield Doubt(f"no {function} succeeded after the last fault{last_error}", suggest_waiting())
+            if self._lacks_leader and self._rules.has_final_read:
+                reason = "the nodes agreed on no leader after the last fault, so no read counts as final"
+                yield Doubt(reason, suggest_waiting())
+        if not self._have_calls_ended:
+            yield Doubt("a call of the workload never ended", suggest_waiting())
+
+    @property
+    def _lacks_leader(self) -> bool:
+        return not (self._is_healthy or self._silent_nodes or self._nodes.list_failed())
+
+    def _find_unread_data(self) -> Iterator[Doubt]:
+        if self._rules.has_final_read and not self._has_read_enough():
+            for name in self._list_unread() or self._nodes.names:
+                yield Doubt(
+                    self._describe_unread(name), f"lost data may have gone unnoticed: {suggest_waiting()}"
+                )
+
+    def _describe_unread(self, name: str) -> str:
+        error = self._load.final_reads.errors.get(name, "no reply")
+        return f"the final read of {name} did not complete: {error}"
+
+    def _find_stuck_nodes(self) -> Iterator[Doubt]:
+        """A node may ignore a request, so this is no violation."""
+        remedy = f"look for a deadlock{self._load.advice_on_answers}"
+        for node, request, sent in self._load.list_unanswered():
+            if sent >= MIN_IGNORED:
+                yield Doubt(f"{node} answered no {request} during recovery ({sent} sent)", remedy)
+
+    def _find_warnings(self) -> Iterator[str]:
+        if not self._had_faults:
+            for function, error in self._load.list_unrecovered().items():
+                yield f"every {function} failed at the end of the run" + (f": {error}" if error else "")
+        if self._lacks_leader and not (self._had_faults and self._rules.has_final_read):
+            yield "the nodes agreed on no leader at the end of the run"
+        if self._rules.has_final_read and self._has_read_enough():
+            yield from map(self._describe_unread, self._list_unread())
+        if not self._nodes.list_failed():
+            for node, request, sent in self._load.list_unanswered():
+                if sent < MIN_IGNORED:
+                    yield f"{node} ignored a {request}, and answered no later one in the time to recover"

@@ -1,0 +1,79 @@
+"""Runs a plan on real or simulated nodes: its calls and faults, and then the recovery phase."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from itertools import chain
+
+from dscheck.common.account import Account
+from dscheck.harness.account import find_unrecovered_faults
+from dscheck.harness.environment import Environment
+from dscheck.harness.nemesis import Nemesis
+from dscheck.harness.plan import CallStep, FaultStep, Step
+from dscheck.harness.recovery import Recovery, RecoveryRules
+
+
+class Harness:
+    """Call `start` when the nodes are up, and then `run`. Its results stay valid after an exception."""
+
+    def __init__(self, environment: Environment, rules: RecoveryRules) -> None:
+        self._clock, self._nodes, self._load = environment
+        self._timeout = rules.timeout
+        self._recovery = Recovery(environment, rules)
+        self._lone_steps: list[FaultStep] = []
+        self._last_time = 0
+        self.nemesis = Nemesis(environment)
+        self.start_time = 0
+        """The times of the plan count from here."""
+        self.recovery_time: int | None = None
+        """When the recovery phase began."""
+
+    @property
+    def elapsed(self) -> int:
+        return self._clock.update() - self.start_time
+
+    def start(self, steps: Iterable[Step]) -> None:
+        """Schedule the steps of a plan."""
+        self.start_time = self._clock.update()
+        for step in steps:
+            time = self.start_time + step.time
+            self._last_time = max(self._last_time, step.time)
+            if isinstance(step, CallStep):
+                self._clock.schedule(time, self._load.start_step, step)
+            elif step.trigger == "healthy":
+                self._lone_steps.append(step)
+            else:
+                self.nemesis.schedule(time, step)
+
+    def run(self, drawn_steps: Iterable[FaultStep] = (), duration: int = 0) -> None:
+        """Run the steps and the recovery phase. The steps end early if the system does not recover from one.
+
+        Args:
+            drawn_steps: Further steps with the trigger `healthy`. Each is taken once the last has ended.
+            duration: The least time before the recovery phase.
+        """
+        with self.nemesis as nemesis:
+            for step in chain(self._lone_steps, drawn_steps):
+                if not self._wait_until(step.time):
+                    break
+                nemesis.run_alone(step, self._timeout)
+            self._wait_until(max(self._last_time, duration))
+            nemesis.wait_until_healed()
+        self.recovery_time = self._clock.update()
+        self._recovery.run(had_faults=any(one.fault for one in nemesis.injections))
+
+    def _wait_until(self, time: int) -> bool:
+        """Wait for a time of the plan, and return whether the system can take a further fault."""
+        return not self._clock.advance(max(0, time - self.elapsed), lambda: not self.nemesis.can_continue)
+
+    def list_fault_steps(self) -> list[FaultStep]:
+        """Return the faults so far, drawn ones too, as the steps of a plan that runs them again."""
+        return [replace(one.step, time=one.time - self.start_time) for one in self.nemesis.injections]
+
+    def build_account(self) -> Account:
+        """Return what the end of the run leaves in doubt, and what it assumes."""
+        doubts = [self._nodes.interruption] if self._nodes.interruption else []
+        if self._nodes.is_healed and not self._nodes.list_failed():
+            doubts += find_unrecovered_faults(self.nemesis.injections)
+        return Account(untested=tuple(doubts)) + self._recovery.build_account()

@@ -1,0 +1,220 @@
+"""The clients of a recorded run, as the harness sees them.
+
+Each client performs one step after another until it is stopped, so a plan has no step for each call. The
+run's seed and the client's number decide its choices.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing
+from ctypes import Structure, c_bool, c_int64
+from itertools import count
+from queue import SimpleQueue
+from random import Random
+from threading import Event
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep
+from dscheck.histories.capture.recorder import Recorder
+from dscheck.recording.clients import ClientProcesses, ClientThreads
+from dscheck.recording.health import count_nodes, name_nodes
+from dscheck.recording.routing import Router
+from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System
+from dscheck.recording.workloads.workload import (
+    Client,
+    Progress,
+    Workload,
+    allocate_shared,
+    is_built_in,
+    summarize_error,
+)
+
+CLIENT_TIMEOUT_SECONDS: Final = 10.0
+"""The time limit for clients to complete their first operation, and to stop after the run."""
+_RECONNECT_SECONDS: Final = 0.05
+"""A client's pause after losing its connection."""
+_PROBE_INTERVAL: Final = 20 * MILLISECOND
+
+
+class _Replies(Structure):
+    """How one node has treated its clients in the recovery phase. It is shared between processes."""
+
+    _fields_ = (("timeouts", c_int64), ("has_answered", c_bool))
+    timeouts: int
+    has_answered: bool
+
+    def add(self, error: BaseException | None) -> None:
+        """Enter the end of a step, or of an attempt at a final read."""
+        if any(isinstance(cause, TimeoutError) for cause in _list_causes(error)):
+            self.timeouts += 1
+        else:
+            self.has_answered = True
+
+
+def _list_causes(error: BaseException | None) -> Iterator[BaseException]:
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        yield error
+        error = error.__cause__ or error.__context__
+
+
+class RealLoad(Load):
+    """Client n uses node n modulo the number of nodes. Call `close` at the end, also after an error."""
+
+    advice_on_answers = ", and see the node's log"
+
+    def __init__(
+        self,
+        system: System,
+        workload: Workload,
+        recorder: Recorder,
+        clock: Clock,
+        *,
+        clients: int,
+        processes: int,
+        rate: float | None,
+        seed: int,
+    ) -> None:
+        self._system, self._workload, self._clock = system, workload, clock
+        self._client_count, self._processes, self._rate, self._seed = clients, processes, rate, seed
+        self.recorder, self.final_reads = recorder, FinalReads()
+        self.progress = allocate_shared(Progress)
+        self._names = name_nodes(count_nodes(system))
+        self._replies = [allocate_shared(_Replies) for _ in self._names]
+        nodes = len(self._names)
+        self._first_reader = (clients // nodes + 1) * nodes
+        self._unused_number = self._first_reader + nodes
+        self._shared_numbers = count(1)
+        self.clients = (
+            ClientThreads(self._run_client)
+            if processes == 1
+            else ClientProcesses(self._run_client, processes)
+        )
+        self._have_stopped: bool | None = None
+        self._readers = ClientThreads(self._run_reader)
+        self._read_requests: dict[str, SimpleQueue[bool]] = {}
+        """True asks the reader of a node for an attempt, and False ends it."""
+        self._reading: set[str] = set()
+        self._marks_final_reads = False
+
+    def start(self) -> None:
+        self.clients.start(range(1, self._client_count + 1))
+
+    def raise_failure(self) -> None:
+        """Raise the first exception that has ended a client, if any."""
+        if failure := self.clients.failure or self._readers.failure:
+            raise failure
+
+    def start_step(self, step: CallStep) -> None:
+        raise DscheckError(
+            "the clients of a recorded run choose their own calls: remove the calls from the plan"
+        )
+
+    def count_successes(self) -> int:
+        return self.progress.count_successes()
+
+    def begin_recovery(self) -> None:
+        self.progress.attempts.begin_recovery()
+
+    def list_unrecovered(self) -> Mapping[str, str]:
+        return self.progress.attempts.failing_since_recovery()
+
+    def has_untried_function(self) -> bool:
+        return not self.progress.attempts.have_all_recovered()
+
+    def list_unanswered(self) -> Sequence[Unanswered]:
+        return [
+            Unanswered(name, "request", replies.timeouts)
+            for name, replies in zip(self._names, self._replies, strict=True)
+            if replies.timeouts and not replies.has_answered
+        ]
+
+    def probe(self, node: str) -> None:
+        self._clock.advance(_PROBE_INTERVAL)
+
+    def stop(self) -> bool:
+        if self._have_stopped is None:
+            self._have_stopped = self.clients.stop(CLIENT_TIMEOUT_SECONDS)
+        return self._have_stopped
+
+    def wait_until_idle(self, timeout: int) -> bool:
+        """A long run has much to read, so the time limit starts again for as long as reads succeed."""
+        while True:
+            successes = self.count_successes()
+            if self._clock.advance(timeout + int(CLIENT_TIMEOUT_SECONDS * SECOND), lambda: not self._reading):
+                return True
+            if self.count_successes() == successes:
+                return False
+
+    def reset_final_reads(self, *, is_settled: bool) -> None:
+        self._marks_final_reads = is_settled and is_built_in(
+            self._workload.finish
+        )  # a user's may read a part
+
+    def start_final_read(self, node: str) -> None:
+        if node not in self._read_requests:
+            self._read_requests[node] = SimpleQueue()
+            self._readers.start([self._first_reader + self._names.index(node)])
+        self._reading.add(node)
+        self._read_requests[node].put(True)
+
+    def close(self) -> None:
+        """Stop all clients. That must come before the servers stop, even after Ctrl-C."""
+        self.stop()
+        for requests in self._read_requests.values():
+            requests.put(False)
+        self._readers.stop(0 if self._reading else CLIENT_TIMEOUT_SECONDS)
+
+    def _create_client(self, number: int, session: Session) -> Client:
+        # processes cannot share a counter, so there each client takes its own arithmetic progression
+        numbers = self._shared_numbers if self._processes == 1 else count(number, self._unused_number - 1)
+        rng = Random(f"{self._seed} {number}")
+        return Client(session, self.recorder, rng, self.progress, numbers, is_final=self._marks_final_reads)
+
+    def _run_client(self, number: int, stop_event: Event) -> None:
+        """Run workload steps until stopped. Failed operations are recorded and do not end the client."""
+        pause, nodes, open_session = 0.0, len(self._names), self._system.session
+        own_client = self._create_client(number, open_session(number))
+        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *own_client.session.errors)
+        with closing(Router(own_client, number, open_session, nodes, self._unused_number)) as router:
+            while not stop_event.wait(pause):
+                client, failure = router.choose_client(), None
+                pause = client.random.expovariate(self._rate / self._client_count) if self._rate else 0.0
+                is_recovering = self.progress.attempts.is_recovering
+                try:
+                    self._workload.act(client)
+                    client.progress.done += 1
+                except expected_errors as error:
+                    failure = error
+                    client.handle_error(error)
+                    router.handle(error)
+                    if not client.session.is_open:
+                        pause = max(pause, _RECONNECT_SECONDS)
+                if is_recovering and client is own_client:
+                    self._replies[number % nodes].add(failure)
+
+    def _run_reader(self, number: int, _: Event) -> None:
+        """Make the attempts at the final read of one node, all as one client of the history."""
+        index = number - self._first_reader
+        node, replies = self._names[index], self._replies[index]
+        with closing(self._system.session(number)) as session:
+            client = self._create_client(number, session)
+            expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
+            while self._read_requests[node].get():
+                position = dict(client.memory)  # the workload keeps there how far it has read
+                try:
+                    self._workload.finish(client)
+                except expected_errors as error:
+                    client.handle_error(error)
+                    replies.add(error)
+                    if isinstance(error, NotLeader):
+                        self.final_reads.redirecting.add(node)
+                    self.final_reads.add(node, summarize_error(error), has_advanced=client.memory != position)
+                else:
+                    replies.add(None)
+                    self.final_reads.add(node)
+                self._reading.discard(node)

@@ -1,0 +1,156 @@
+"""The servers of a recorded run and their network, as the nemesis sees them. Faults never overlap."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from random import Random
+from typing import Final
+
+from dscheck.common.account import Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.harness.account import suggest_waiting
+from dscheck.harness.environment import Fault, Nodes
+from dscheck.harness.plan import SECOND, FaultStep
+from dscheck.harness.run import Harness
+from dscheck.histories.capture.recorder import Recorder
+from dscheck.histories.history import NodeFailure
+from dscheck.recording import faults
+from dscheck.recording.command_faults import CommandFault, HealError
+from dscheck.recording.health import NodeMonitor, count_nodes, is_healthy, list_silent_nodes, name_nodes
+from dscheck.recording.systems.system import System
+
+_ROUND_INTERVAL: Final = SECOND // 2
+"""The fault-free time before each round of faults."""
+
+
+class RealNodes(Nodes):
+    """`timeout`, in seconds, and `recorder` are only for a user's own `CommandFault.strike`."""
+
+    def __init__(
+        self,
+        system: System,
+        commands: Sequence[CommandFault],
+        report: Callable[[str], None],
+        recorder: Recorder,
+        timeout: float,
+    ) -> None:
+        self._system, self._report, self._recorder, self._timeout = system, report, recorder, timeout
+        self._commands = {command.name: command for command in commands}
+        self._monitor = NodeMonitor(system)
+        self._leader: int | None = None
+        self.names = name_nodes(count_nodes(system))
+        self.election_time = round(system.election_seconds * SECOND)
+
+    def draw_rounds(
+        self, names: Sequence[str], harness: Harness, duration: int, seed: int
+    ) -> Iterator[FaultStep]:
+        """Yield rounds of faults until the time is up. Each round has every fault once."""
+        rng = Random(seed)
+        while names:
+            time = min(harness.elapsed + _ROUND_INTERVAL, duration)
+            yield from (self._draw_step(name, time, rng) for name in names)
+            if harness.elapsed >= duration:
+                return
+
+    def _draw_step(self, fault: str, time: int, rng: Random) -> FaultStep:
+        """Choose the duration and the targets of a fault, apart from the leader."""
+        if command := self._commands.get(fault):
+            seconds, targets = command.seconds, command._draw_targets(self._system, rng) or self.names
+        else:
+            seconds, targets = faults.get_duration(self._system), faults.draw_targets(fault, self.names, rng)
+        return FaultStep(time, fault, round(seconds * SECOND), tuple(targets), "healthy")
+
+    def _list_targets(self, fault: str) -> Sequence[str]:
+        """Return the names that the steps of a fault may have."""
+        command = self._commands.get(fault)
+        return command._list_names(self._system) if command and command._has_targets else self.names
+
+    def is_healthy(self) -> bool:
+        return is_healthy(self._system)
+
+    def is_ready_for(self, step: FaultStep) -> bool:
+        system, command = self._system, self._commands.get(step.fault)
+        if command and command._target != "leader":
+            return not list_silent_nodes(system)
+        self._leader = system.leader()
+        if self._leader is None and not (command or system.has_leader):
+            return not list_silent_nodes(system)
+        return self._leader is not None
+
+    def give_up(self, step: FaultStep) -> None:
+        """A user's server may need long to come back, so the next fault by commands is still tried."""
+        if step.fault in self._commands:
+            self._report(
+                f"{step.fault} was not injected: a node did not respond, or no single leader was known"
+            )
+        else:
+            reason = f"{self._system.name} did not become healthy, so {step.fault} was not injected"
+            self.interruption = Doubt(reason, suggest_waiting())
+
+    def find_leader(self, step: FaultStep) -> str:
+        return step.nodes[0] if self._leader is None else self._list_targets(step.fault)[self._leader]
+
+    def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
+        if command := self._commands.get(step.fault):
+            targets = fault.nodes[:1] if command._target == "leader" else fault.nodes
+            fault.nodes = targets if command._has_targets else ()
+            fault.detail = command._describe(fault.nodes)
+            return self._run_commands(command, fault)
+        leader = self.names.index(self.find_leader(step))
+        fault.detail, effect = faults.prepare(
+            self._system, fault, list(map(self.names.index, fault.nodes)), leader
+        )
+        return self._tolerate_failed_nodes(effect, fault)
+
+    @contextmanager
+    def _tolerate_failed_nodes(self, effect: AbstractContextManager[None], fault: Fault) -> Iterator[None]:
+        """A node that does not come back is a finding, and no error of the run."""
+
+        def tolerate(action: Callable[[], object]) -> None:
+            try:
+                action()
+            except DscheckError:
+                if not self.list_failed():
+                    raise
+                fault.has_struck = True
+
+        with ExitStack() as stack:
+            tolerate(lambda: stack.enter_context(effect))
+            yield
+            tolerate(stack.close)
+
+    @contextmanager
+    def _run_commands(self, command: CommandFault, fault: Fault) -> Iterator[None]:
+        try:
+            with ExitStack() as stack:
+                if type(command).strike is CommandFault.strike:
+                    active = command._keep_active(fault.nodes, self._system, self._report)
+                    fault.has_struck = stack.enter_context(active)
+                    fault.is_over = not fault.has_struck
+                else:
+                    fault.is_over, rng = True, Random(fault.begin)
+                    stack.callback(self._run_own_strike, command, fault, rng)
+                yield
+        except HealError as error:
+            remedy = "the fault may still be in effect: heal it by hand, and record again"
+            self.interruption, self.is_healed, fault.has_struck = Doubt(str(error), remedy), False, False
+
+    def _run_own_strike(self, command: CommandFault, fault: Fault, rng: Random) -> None:
+        fault.has_struck = command.strike(self._system, self._recorder, rng, self._report, self._timeout)
+
+    def list_failed(self) -> list[str]:
+        return [self.names[node] for node in self._monitor.list_failed_nodes()]
+
+    def list_silent(self) -> list[str]:
+        return [self.names[node] for node in list_silent_nodes(self._system)]
+
+    def collect_failures(self, redact: Callable[[str], str]) -> list[NodeFailure]:
+        """Return the failed nodes, unless a user's command may have stopped them: that is a doubt."""
+        failures = self._monitor.list_failures(redact)
+        if not self._commands:
+            return failures
+        if failures and not self.interruption:
+            reason = f"{failures[0].sentence}, unless a fault's command did"
+            self.interruption = Doubt(reason, "to crash a node that dscheck started, use --fault kill")
+        return []

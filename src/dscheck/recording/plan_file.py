@@ -1,0 +1,96 @@
+"""The `plan.json` of a recorded run: its options, and the faults that it injected.
+
+It has no URL and no fault's commands, since they may contain passwords.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from dscheck.common.errors import DscheckError
+from dscheck.common.stored import RECORDING_PLAN, StoredFileError
+from dscheck.harness.plan import PLAN_FILE, FaultStep, Plan
+
+_FIX: Final = "correct it, or record again"
+_SYSTEM_OPTIONS: Final = {
+    "level": str,
+    "nodes": int,
+    "program": (str, None),
+    "server_settings": {"*": str},
+    "start_timeout": (float, None),
+}
+_LOAD_OPTIONS: Final = {
+    **dict.fromkeys(("clients", "processes", "keys", "longest"), int),
+    **dict.fromkeys(("seconds", "skew"), float),
+    **dict.fromkeys(("rate", "recovery_timeout"), (float, None)),
+}
+_SHAPE: Final = {
+    "schema": str,
+    "system": str,
+    "has_url": bool,
+    "system_options": _SYSTEM_OPTIONS,
+    "workload": str,
+    "load_options": _LOAD_OPTIONS,
+    "commands": [str],
+    "plan": dict,
+}
+SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
+LOAD_OPTIONS: Final = tuple(_LOAD_OPTIONS)
+
+
+class SavedPlan(NamedTuple):
+    """What is needed to record a run again. The options have the names of `Run` and `Workload`."""
+
+    system: str
+    """A built-in name, or `file.py:Class`. So is `workload`."""
+    has_url: bool
+    system_options: Mapping[str, Any]
+    workload: str
+    load_options: Mapping[str, Any]
+    commands: list[str]
+    """The names of the faults that a user's commands inject."""
+    plan: Plan
+
+    @property
+    def faults(self) -> list[str]:
+        """The names of the faults that its steps inject."""
+        return list(dict.fromkeys(step.fault for step in self.plan.steps if isinstance(step, FaultStep)))
+
+
+def check_steps(plan: Plan, targets: Mapping[str, Sequence[str]]) -> None:
+    """Raise DscheckError unless each step is one of a run's faults, on nodes that this fault can hit."""
+    for index, step in enumerate(plan.steps):
+        if not isinstance(step, FaultStep) or step.trigger != "healthy":
+            problem = 'a recorded run takes only faults, with the trigger "healthy"'
+        elif step.fault not in targets:
+            problem = f"the run has no fault {step.fault!r:.80}"
+        elif unknown := set(step.nodes).difference(targets[step.fault]):
+            problem = f"there is no node {min(unknown)!r:.80}, only {', '.join(targets[step.fault])}"
+        else:
+            continue
+        raise DscheckError(f"plan.steps[{index}] does not fit: {problem}; correct the plan or the options")
+
+
+def write_plan(folder: Path, saved: SavedPlan) -> None:
+    stored = {**RECORDING_PLAN.header(), **saved._asdict(), "plan": saved.plan.to_json()}
+    (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
+
+
+def read_plan(path: Path) -> SavedPlan:
+    """Read a plan, or the one in a run's folder, without running any code. Raises StoredFileError."""
+    file = path / PLAN_FILE if path.is_dir() else path
+    if path.is_dir() and not file.exists():
+        raise StoredFileError(f"{path} has no {PLAN_FILE}: runs of dscheck 0.3.0 and earlier saved none")
+    stored = RECORDING_PLAN.read(file, _SHAPE, _FIX)
+    try:
+        plan = Plan.from_json(stored["plan"])
+    except StoredFileError as error:
+        raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
+    options = {
+        group: {name: stored[group][name] for name in names}
+        for group, names in (("system_options", SYSTEM_OPTIONS), ("load_options", LOAD_OPTIONS))
+    }
+    return SavedPlan(**{name: stored[name] for name in SavedPlan._fields} | options | {"plan": plan})

@@ -1,0 +1,188 @@
+"""The simulated nodes and network, as the nemesis sees them. Any of their faults may overlap."""
+
+from __future__ import annotations
+
+from bisect import insort
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from itertools import permutations
+from typing import Final
+
+from dscheck.common.formatting import format_duration, join_with_and
+from dscheck.harness.environment import Fault, Nodes
+from dscheck.harness.nemesis import Injection
+from dscheck.harness.partitions import PARTITIONS, list_cut_links
+from dscheck.harness.plan import SECOND, FaultStep
+from dscheck.simulation.events import RandomStream
+from dscheck.simulation.network import LinkFault
+from dscheck.simulation.nodes import Node, Watch
+from dscheck.simulation.settings import NETWORK_FAULTS
+from dscheck.simulation.world import World
+
+VIRTUAL_FAULTS: Final = ("clock", "power")
+"""The kinds of faults that are not injected in real time."""
+_TRIGGER_WORDS: Final = {
+    "reply": ("answered", "call"),
+    "message": ("sent", "message"),
+    "write": ("made", "file change"),
+    "rename": ("renamed or deleted", "file"),
+}
+
+_Links = list[tuple[str, str]]
+_Heal = Callable[[], None]
+
+
+class SimulatedNodes(Nodes):
+    def __init__(self, world: World) -> None:
+        self._world, self._nodes = world, world.nodes
+        self.names = world.settings.node_names
+        self.last_heal_line: int | None = None
+        """The length of the history when a fault last ended; None if none has."""
+
+    def accept(self, step: FaultStep, time: int) -> bool:
+        if step.kind in VIRTUAL_FAULTS and not self._world.events.is_virtual:
+            return False
+        if _needs_exact_stop(step):
+            insort(self._world.surroundings.fault_times, time)
+        return True
+
+    def find_leader(self, step: FaultStep) -> str:
+        """The protocol names no leader, so the node that sends most takes its place."""
+        return self._world.network.find_busiest(step.nodes)
+
+    def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
+        watches, watch = self._nodes[node].watches, Watch(step.trigger, step.trigger_count, action)
+        watches.append(watch)
+
+        def stop() -> bool:
+            is_waiting = watch in watches
+            if is_waiting:
+                watches.remove(watch)
+            return is_waiting
+
+        return stop
+
+    def is_healthy(self) -> bool:
+        return all(node.is_ready for node in self._nodes.values())
+
+    def finish_healing(self, timeout: int) -> None:
+        """Raises RunEnded if a node hangs."""
+        self._world.wait_for_setup(max(timeout, self._world.settings.init_timeout))
+
+    def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
+        if _needs_exact_stop(step):
+            self._world.surroundings.fault_times.remove(time)
+        fault.detail = join_with_and(sorted(fault.nodes))
+        if step.kind in NETWORK_FAULTS:
+            return self._apply([self._prepare_links(step, fault)])
+        if step.kind == "clock":
+            direction = "ahead" if step.amount > 0 else "back"
+            fault.detail += f" {direction} by {format_duration(abs(step.amount) / SECOND)}"
+        inject = {"pause": self._pause, "clock": self._skew_clock}.get(step.kind, self._kill)
+        return self._apply([partial(inject, step, fault, self._nodes[name]) for name in fault.nodes])
+
+    @contextmanager
+    def _apply(self, actions: Sequence[Callable[[], _Heal]]) -> Iterator[None]:
+        heals = [inject() for inject in actions]
+        yield
+        for heal in heals:
+            heal()
+        self.last_heal_line = len(self._world.clients.recorder.lines)
+
+    def _kill(self, step: FaultStep, fault: Fault, node: Node) -> _Heal:
+        fault.has_struck |= node.kill(loses_power=step.kind == "power")
+        return node.start
+
+    def _pause(self, _: FaultStep, fault: Fault, node: Node) -> _Heal:
+        node.pause()
+        node.pause_faults.append(fault)
+
+        def heal() -> None:
+            node.pause_faults.remove(fault)
+            node.resume()
+
+        return heal
+
+    def _skew_clock(self, step: FaultStep, fault: Fault, node: Node) -> _Heal:
+        def shift(amount: int) -> None:
+            node.machine.clock_offset += amount
+            self.max_clock_offset = max(self.max_clock_offset, abs(node.machine.clock_offset))
+
+        def heal() -> None:
+            node.clock_faults.remove(fault)
+            shift(-step.amount)
+
+        shift(step.amount)
+        node.clock_faults.append(fault)
+        return heal
+
+    def _prepare_links(self, step: FaultStep, fault: Fault) -> Callable[[], _Heal]:
+        pairs = _list_links(step.fault, fault.nodes, list(self._nodes))
+        if step.kind == "partition":
+            probability, fault.detail = 1.0, _describe_cut(pairs)
+            losses = Counter(node for pair in pairs for node in pair)
+            if step.fault in PARTITIONS:
+                fault.nodes = tuple(node for node in sorted(losses) if losses[node] == max(losses.values()))
+        else:
+            scope = "between nodes" if len(fault.nodes) == len(self._nodes) else f"to and from {fault.detail}"
+            probability, fault.detail = step.amount / 100, f"{step.amount}% of the messages {scope}"
+        return partial(self._disturb_links, step, fault, pairs, probability)
+
+    def _disturb_links(self, step: FaultStep, fault: Fault, pairs: _Links, probability: float) -> _Heal:
+        links = [self._world.network.get_link(*pair) for pair in pairs]
+        for pair, link in zip(pairs, links, strict=True):
+            random = RandomStream(self._world.surroundings.seed, f"{step.fault} {step.time} {pair}")
+            link.faults.append(LinkFault(fault, probability, random))
+
+        def heal() -> None:
+            for link in links:
+                link.faults = [one for one in link.faults if one.fault is not fault]
+
+        return heal
+
+
+def _needs_exact_stop(step: FaultStep) -> bool:
+    """Whether nodes must not run ahead past it. A network fault acts on a message at its own time."""
+    return step.kind not in NETWORK_FAULTS or step.trigger != "time"
+
+
+def describe_injection(injection: Injection) -> str:
+    """Return a text such as `kill n0 for 20 ms, as soon as n0 has answered a call`."""
+    step, fault = injection.step, injection.fault
+    if fault is None:
+        return f"{step.fault} ({'not injected in real time' if injection.is_skipped else 'not reached'})"
+    text = f"{step.kind} {fault.detail} for {format_duration(step.duration / SECOND)}"
+    if step.trigger not in _TRIGGER_WORDS:
+        return text
+    if not injection.watched_node:
+        return f"{text}, but from {fault.begin / SECOND:.3f} s"
+    verb, noun = _TRIGGER_WORDS[step.trigger]
+    events = f"a {noun}" if step.trigger_count == 1 else f"{step.trigger_count} {noun}s"
+    return f"{text}, as soon as {injection.watched_node} has {verb} {events}"
+
+
+def _list_links(fault: str, targets: Sequence[str], names: Sequence[str]) -> _Links:
+    if fault in PARTITIONS:
+        return list_cut_links(fault, targets)
+    pairs = permutations(names, 2)
+    if fault == "partition":
+        return [
+            (sender, receiver) for sender, receiver in pairs if (sender in targets) != (receiver in targets)
+        ]
+    return [(sender, receiver) for sender, receiver in pairs if sender in targets or receiver in targets]
+
+
+def _describe_cut(links: _Links) -> str:
+    """Return, for example, `n0 from n1 and n2`."""
+    unheard: dict[str, list[str]] = {}
+    for sender, receiver in sorted(links):
+        unheard.setdefault(receiver, []).append(sender)
+    sides: dict[str, list[str]] = {}
+    for receiver in sorted(unheard, key=lambda node: (-len(unheard[node]), node)):
+        sides.setdefault(join_with_and(unheard[receiver]), []).append(receiver)
+    cuts = [f"{join_with_and(side)} from {others}" for others, side in sides.items()]
+    if len(cuts) == 1:
+        return f"{cuts[0]} (incoming messages only)"
+    return cuts[0] if len(cuts) == 2 else "; ".join(cuts) or "no nodes"
