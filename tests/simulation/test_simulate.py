@@ -25,7 +25,8 @@ from dscheck.simulation.search import trial
 from dscheck.simulation.search.seeds import Summaries, search_seeds
 from dscheck.simulation.search.tally import Summary, Tally
 from dscheck.simulation.services import Services
-from simulation.fake_machines import Echo, FakeHost, Json
+from simulation.fake_machines import Echo, FakeHost, FakeMachine, Json
+from simulation.test_concurrency import Serial
 from simulation.test_run import Gossip
 
 HOSTILE = "<script>\x1b[2J"
@@ -57,6 +58,27 @@ class Store(Echo):
         self.send(message["src"], body.pop("type"), **body)
 
     on_read = on_write = on_cas
+
+
+class DeniesKeys(Store):
+    def send(self, dest: str, kind: str, **fields: Any) -> None:
+        super().send(dest, kind, **fields | ({"code": 20} if kind == "error" else {}))
+
+
+class KeepsToItself(Gossip):
+    interval = 0
+
+
+class ForgetsOnRestart(Gossip):
+    def on_init(self, message: Json) -> None:
+        self.machine.disk.clear()
+        self.reply(message)
+
+
+class ExitsOnRestart(Echo):
+    def on_init(self, message: Json) -> None:
+        self.machine.exit_status = 1 if len(self.machine.programs) > 1 else None
+        self.reply(message)
 
 
 class Crashes(Echo):
@@ -196,6 +218,79 @@ def test_failure_is_shrunk_to_the_fault_that_it_needs() -> None:
     assert result.sentence().endswith("shrunk to 2, and it repeats exactly")
 
 
+@pytest.mark.parametrize(
+    ("program", "fault", "nodes", "steps", "needed"),
+    [
+        (KeepsToItself, "partition", 2, [CallStep], ()),
+        (KeepsToItself, "kill", 2, [CallStep], ()),
+        (ForgetsOnRestart, "kill", 1, [CallStep, FaultStep], ("kill",)),
+        (ExitsOnRestart, "kill", 1, [FaultStep], ("kill",)),
+    ],
+)
+@pytest.mark.slow
+def test_shrunk_plan_has_the_calls_and_faults_that_cause_the_failure(
+    program: type[Echo], fault: str, nodes: int, steps: list[type], needed: tuple[str, ...]
+) -> None:
+    failure = run(program, faults=[fault], nodes=nodes).failure
+    assert ([type(step) for step in failure.plan.steps], failure.needed_faults) == (steps, needed)
+
+
+def test_fault_that_never_struck_is_not_needed() -> None:
+    result = run(KeepsToItself, faults=["partition"], shrink=0)
+    assert re.search("needs +no fault", str(result))
+    assert "may need" not in str(result)
+
+
+@pytest.mark.slow
+def test_restated_call_is_explained_and_an_older_plan_keeps_its_rules() -> None:
+    result = simulate("lin-kv", [sys.executable, "DeniesKeys"], nodes=1, runs=1, shrink=0, into="saved")
+    assert re.search(r'read of c\d+ stands for {"type": "cas".* the key does not exist', str(result))
+    stored = json.loads(Path("saved/plan.json").read_bytes())
+    del stored["settings"]["revision"], stored["settings"]["concurrency"]
+    Path("saved/plan.json").write_text(json.dumps(stored), "utf-8")
+    assert "no longer fails" in dscheck("replay", "saved").stdout
+
+
+def test_file_that_cannot_be_written_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(FakeMachine, "read_files", lambda _: {"data/\udcff" + "x" * 300: b"", "data/a": b"a"})
+    result = run(Crashes, nodes=1, shrink=0, into="saved")
+    assert re.search(r"could not save n0/data/\\\w+: ", "".join(result.account.warnings))
+    assert "could not save" in Path("saved/page.html").read_text("utf-8")
+    assert Path("saved/n0/data/a").read_bytes() == b"a"
+
+
+@pytest.mark.slow
+def test_maelstrom_s_command_line_is_accepted() -> None:
+    line = (
+        "test -w echo --node-count 2 --time-limit 1 --rate 50 --concurrency 1 --test-count 1 --latency-dist "
+        "uniform --nemesis pause,clock --availability 0.1 --consistency-models linearizable --json -"
+    )
+    data = json.loads(dscheck("simulate", *line.split(), "--bin", sys.executable, "Echo").stdout)
+    expected = {"nodes": 2, "duration": 10**9, "concurrency": 1, "faults": ["clock", "pause"]}
+    assert {name: data["settings"][name] for name in expected} == expected
+    assert (data["consistency"], data["command"][1:]) == (["linearizable", "available:0.1"], ["Echo"])
+
+
+def test_maelstrom_s_other_options_are_explained() -> None:
+    assert "--into FOLDER saves" in run_command("echo --log-stderr", Echo).stderr
+    with pytest.raises(TypeError, match="time_limit: use seconds"):
+        run(Echo, time_limit=1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("concurrency", "code"), [("10n", 3), ("9n", 1), ("1n", 0)])
+def test_default_number_of_clients_does_not_make_a_node_unavailable(concurrency: str, code: int) -> None:
+    options = {"nodes": 1, "runs": 1, "reply_timeout": 1, "consistency": ["available:total"]}
+    assert run(Serial, concurrency=concurrency, **options).exit_code == code
+
+
+@pytest.mark.slow
+def test_report_says_that_the_rate_was_not_reached() -> None:
+    result = run(Serial, nodes=1, concurrency=1, runs=1).check()
+    assert f"not reached: {result.to_json()['skipped_calls']} of 20 planned calls" in str(result)
+    assert "not reached" not in str(run(Echo, nodes=1, concurrency=1, runs=1))
+
+
 @pytest.mark.slow
 def test_shrinking_keeps_the_anomaly(monkeypatch: pytest.MonkeyPatch) -> None:
     def hang_if_short(host: FakeHost, *arguments: Any) -> Any:
@@ -213,8 +308,8 @@ def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None
     calls: list[Any] = []
     result = run(SendsOnce, faults=["partition"], shrink=limit, progress=calls.append)
     assert sum("steps" in counters for counters in calls) <= limit + 2
-    assert (result.failure.needed_faults, result.failure.repeats) == ((), True)
-    assert "may need" in str(result)
+    assert (result.failure.needed_faults, result.failure.repeats) == (("partition",) * limit, True)
+    assert ("may need" in str(result)) == (limit == 0)
 
 
 @pytest.mark.slow

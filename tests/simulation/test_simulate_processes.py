@@ -92,7 +92,8 @@ def test_only_the_nodes_own_regular_files_are_saved(arguments: list[str], real_t
     """
     command = ["sh", "-c", script, *arguments[1:]]
     options = {"nodes": 1, "runs": 1, "seconds": 0.1, "rate": 50, "init_timeout": 600, "reply_timeout": 600}
-    simulate(arguments[0], command, real_time=real_time, into="run", **options)
+    result = simulate(arguments[0], command, real_time=real_time, into="run", **options)
+    assert "could not save n0/data/folder, n0/data/link, n0/data/pipe: it is not a regular" in str(result)
     files = {str(path): path.read_bytes() for path in Path("run/n0").rglob("*") if not path.is_dir()}
     assert files == {"run/n0/data/db/history.jsonl": b"a\n", "run/n0/tmp/log": b"b\n"}
     assert dscheck("verify", "run").exit_code == 0
@@ -101,10 +102,13 @@ def test_only_the_nodes_own_regular_files_are_saved(arguments: list[str], real_t
 def test_saved_files_are_bounded(tmp_path: Path) -> None:
     for number in range(300):
         (tmp_path / f"small{number}").touch()
-    assert len(read_files({"data": str(tmp_path)})) < 200
+    files, unread = read_files({"data": str(tmp_path)})
+    assert (len(files), len(unread)) == (199, 101)
     (large := tmp_path / "large").mkdir()
     for number in range(6):
         (large / str(number)).write_bytes(bytes(2**20) + b"end")
-    files = read_files({"data": str(large)})
+    (large / "1.tail").touch()
+    files, unread = read_files({"data": str(large)})
+    assert list(unread) == ["data/1", "data/5"]
     assert files["data/0.tail"].endswith(b"end")
     assert sum(map(len, files.values())) == 4 * 2**20

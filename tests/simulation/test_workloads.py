@@ -85,6 +85,25 @@ def test_wrong_reply_is_an_anomaly(workload: str, request_type: str, fields: Bod
     assert Exchange(workload, override(workload, request_type, **fields)).check().signature == {anomaly}
 
 
+@pytest.mark.parametrize(
+    ("request_type", "right", "wrong"),
+    [("cas", 22, 20), ("cas", 20, 22), ("cas", 20, 21), ("write", None, 20)],
+)
+def test_error_must_be_right_about_whether_a_key_exists(
+    request_type: str, right: int | None, wrong: int
+) -> None:
+    server = Server("lin-kv")
+
+    def handle(node: str, body: Body) -> Body:
+        current = server(node, {"type": "read", "key": body["key"]})
+        if body["type"] == request_type == "write" and "value" in current:
+            return {"type": "error", "code": wrong}
+        reply = server(node, body)
+        return reply | {"code": wrong} if body["type"] == "cas" and reply.get("code", 0) == right else reply
+
+    assert Exchange("lin-kv", handle, range(100)).check().verdict is Verdict.VIOLATED
+
+
 def test_zero_for_a_missing_register_is_explained() -> None:
     server = Server("txn-rw-register")
     server.values = dict.fromkeys(range(10), 0)

@@ -1,4 +1,10 @@
-"""One node in a run: its setup, the turns of its machine, and its input and output."""
+"""One node in a run: its setup, the turns of its machine, and its input and output.
+
+The first setup follows Maelstrom: all nodes answer `init`, then they get `topology`, and messages between
+them are delivered meanwhile. Maelstrom restarts no node, so a program may assume that its peers send it no
+client's data before `topology`. After a restart, their messages therefore wait for the end of the setup,
+unless the node seems to need them for it. In revision 1 they wait in every setup.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +28,8 @@ from dscheck.simulation.trace import Failure, RunEnded
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
+_HANDLER_TIME: Final = 10 * MILLISECOND
+"""A node that takes longer to answer a setup request is waiting for something."""
 _MIN_LOOKAHEAD: Final = 200 * MICROSECOND
 MAX_LOOKAHEAD: Final = 10 * MILLISECOND
 """A node may run this far ahead of the run's clock. That saves turns, and only delays its input."""
@@ -59,7 +67,7 @@ class _Process:
     """The setup requests that it has not answered. Only the first has been sent."""
     inbox: list[Packet] = field(default_factory=list)
     held: list[Packet] = field(default_factory=list)
-    """The messages that wait for the end of the setup."""
+    """The messages that wait because of the setup."""
     admits_peers: bool = False
     partial_line: bytearray = field(default_factory=bytearray)
     next_turn: int | None = None
@@ -72,6 +80,7 @@ class Node:
         self, name: str, machine: Machine, setup: Sequence[dict[str, Any]], around: Surroundings
     ) -> None:
         self.name, self.machine, self._setup, self._around = name, machine, setup, around
+        machine.name = name
         self._events, self._network = around.events, around.network
         self._peers = around.settings.node_names
         self._servers = {*self._peers, *SERVICE_NAMES}
@@ -81,6 +90,11 @@ class Node:
         """Faults overlap, so the node starts when each `kill` has had its `start`. Pauses count likewise."""
         self._pauses = 0
         self._incarnation = 0
+        self._is_first_revision = around.settings.revision == 1
+        self._early_packets: list[Packet] = []
+        """The messages that arrived before its first start."""
+        self.is_initialised = False
+        """Whether it has ever answered `init`."""
         self._setup_id = 0
         self._log_size = 0
         self.log = deque[Chunk]()
@@ -103,6 +117,11 @@ class Node:
     @property
     def is_ready(self) -> bool:
         return self._process is not None and not self._process.setup
+
+    @property
+    def _is_in_first_setup(self) -> bool:
+        """Whether Maelstrom's order applies to its setup."""
+        return not (self._incarnation or self._is_first_revision or self.is_ready)
 
     def start(self) -> None:
         fraction, _ = self._random.draw(self._events.now)
@@ -137,7 +156,11 @@ class Node:
     def receive(self, packet: Packet) -> None:
         process, sender = self._process, packet.message.sender
         is_stale_setup = sender == SETUP_CLIENT and packet.incarnation != self._incarnation
-        if process is None or is_stale_setup or packet.requester_incarnation not in (None, self._incarnation):
+        if process is None and self._is_in_first_setup:
+            self._early_packets.append(packet)
+        elif (
+            process is None or is_stale_setup or packet.requester_incarnation not in (None, self._incarnation)
+        ):
             packet.message.fate = "down"
         elif process.setup and not self._admits_during_setup(process, sender):
             process.held.append(packet)
@@ -149,11 +172,27 @@ class Node:
         process, body = self._process, packet.envelope.body
         if not (process and process.setup and body.get("in_reply_to") == self._setup_id):
             return
-        request = process.setup.popleft()["type"]
+        request = process.setup[0]["type"]
+        has_restarted = self._incarnation and not self._is_first_revision
+        if has_restarted and (request, body.get("type")) == ("topology", "error"):
+            # A fault may keep it from its neighbours.
+            self._events.schedule(self._events.now + SECOND, self._continue_setup, process)
+            return
         if body.get("type") != f"{request}_ok":
             text = f"{self.name} did not answer {request} with {request}_ok: {_quote(packet.envelope.line)}"
             raise RunEnded(Failure("broken line", self.name, text))
-        self._continue_setup(process)
+        process.setup.popleft()
+        self.is_initialised = True
+        if self._is_in_first_setup:  # `send_topology` continues it
+            process.admits_peers = True
+            self._release_held(process)
+        else:
+            self._continue_setup(process)
+
+    def send_topology(self) -> None:
+        """Continue the first setup, once all nodes are initialised."""
+        if self._process and self._is_in_first_setup:
+            self._continue_setup(self._process)
 
     def describe_hang(self, waited: int) -> Failure:
         process = self._process
@@ -177,11 +216,15 @@ class Node:
         fraction, _ = self._random.draw(self._events.now)
         self.machine.start(int(fraction * 2**53))
         self.machine.set_paused(self._pauses > 0)
-        self._process = _Process(deque(self._setup))
+        self._process = _Process(deque(self._setup), held=self._early_packets)
+        self._early_packets = []
         self._continue_setup(self._process)
-        self._admit_peers_later(self._process)
+        delay = _HANDLER_TIME if self._is_in_first_setup else self._around.settings.init_timeout // 2
+        self._admit_peers_later(self._process, self._events.now, delay)
 
     def _continue_setup(self, process: _Process) -> None:
+        if process is not self._process:
+            return
         if process.setup:
             self._setup_id += 1
             envelope = build_envelope(SETUP_CLIENT, self.name, {**process.setup[0], "msg_id": self._setup_id})
@@ -194,19 +237,18 @@ class Node:
             return True
         return process.admits_peers and not is_client(sender)
 
-    def _admit_peers(self, process: _Process, missed_turns: int) -> None:
+    def _admit_peers(self, process: _Process, missed_turns: int, delay: int) -> None:
         """A node whose setup takes long may be waiting for its peers, unless a pause has held it up."""
         if process is not self._process or not process.setup:
             return
         if self._pauses or missed_turns != self._missed_turns:
-            self._admit_peers_later(process)
+            self._admit_peers_later(process, self._events.now, delay)
         else:
             process.admits_peers = True
             self._release_held(process)
 
-    def _admit_peers_later(self, process: _Process) -> None:
-        time = self._events.now + self._around.settings.init_timeout // 2
-        self._events.schedule(time, self._admit_peers, process, self._missed_turns)
+    def _admit_peers_later(self, process: _Process, time: int, delay: int) -> None:
+        self._events.schedule(time + delay, self._admit_peers, process, self._missed_turns, delay)
 
     def _release_held(self, process: _Process) -> None:
         held, process.held = process.held, []
@@ -274,9 +316,9 @@ class Node:
                 *lines, process.partial_line = process.partial_line.split(b"\n")
                 for line in lines:
                     if line.strip():
-                        self._send(time, bytes(line))
+                        self._send(process, time, bytes(line))
 
-    def _send(self, time: int, line: bytes) -> None:
+    def _send(self, process: _Process, time: int, line: bytes) -> None:
         try:
             envelope = parse_envelope(line, self._servers)
         except ValueError as error:
@@ -285,6 +327,8 @@ class Node:
             return
         self.last_output, self.ignored_requests = time, 0
         self._events.schedule(time, self._network.send, self.name, envelope, self._incarnation)
+        if process.setup and envelope.dest in self._peers and not self._is_first_revision:
+            self._admit_peers_later(process, time, _HANDLER_TIME)
         if envelope.dest != SETUP_CLIENT:
             self._fire_watches(time, "reply" if is_client(envelope.dest) else "message")
 

@@ -21,10 +21,20 @@ class SimulatedRecorder(Recorder):
         self._header, self._now = header, now
         self.lines: list[bytes] = []
         """One for each event."""
+        self._invocations: dict[Client, tuple[int, RawEvent]] = {}
+        """The last invocation of each client, and its place in `lines`."""
 
     def begin(self, event: RawEvent) -> None:
         kind, _real_time, process, name, value, key = event
-        self.lines.append(format_event((kind, self._now(), process, name, value, key)).encode())
+        event = kind, self._now(), process, name, value, key
+        if kind == "invoke":
+            self._invocations[self.current_client] = len(self.lines), event
+        self.lines.append(format_event(event).encode())
+
+    def restate_call(self, function: str, argument: Any = None) -> None:
+        """Record the current client's pending call as another, which has the meaning of its reply."""
+        index, (kind, time, process, _, _, key) = self._invocations[self.current_client]
+        self.lines[index] = format_event((kind, time, process, function, argument, key)).encode()
 
     def client(self) -> Client:
         return self.current_client

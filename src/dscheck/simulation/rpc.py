@@ -13,6 +13,7 @@ Body = dict[str, Any]
 
 TIMEOUT: Final = 0
 KEY_DOES_NOT_EXIST: Final = 20
+KEY_ALREADY_EXISTS: Final = 21
 PRECONDITION_FAILED: Final = 22
 _DEFINITE_ERRORS: Final = {
     1: "node-not-found",
@@ -21,7 +22,7 @@ _DEFINITE_ERRORS: Final = {
     12: "malformed-request",
     14: "abort",
     KEY_DOES_NOT_EXIST: "key-does-not-exist",
-    21: "key-already-exists",
+    KEY_ALREADY_EXISTS: "key-already-exists",
     PRECONDITION_FAILED: "precondition-failed",
     30: "txn-conflict",
 }

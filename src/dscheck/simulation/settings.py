@@ -21,6 +21,8 @@ from dscheck.harness.plan import (
 
 MAX_NODES: Final = 100
 REVISION: Final = 2
+DEFAULT_CLIENTS_PER_NODE: Final = 10
+"""More than a burst of calls, so that all of them overlap."""
 
 NETWORK_FAULTS: Final = ("partition", "drop", "delay", "duplicate")
 CRASHES: Final = ("kill", "power")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from dscheck.harness.plan import MILLISECOND, SECOND
@@ -44,7 +44,7 @@ class World:
             self.nodes[name] = Node(name, machine, setup, self.surroundings)
         self.services = Services(seed)
         self.clients = Clients(
-            workload,
+            workload.at_revision(settings.revision),
             names,
             seed,
             now=lambda: events.now,
@@ -58,8 +58,16 @@ class World:
         """Wait until all nodes have answered `init` and `topology`. Raises RunEnded for a hang."""
         nodes = self.nodes.values()
         self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
-        if not self.events.advance(timeout, lambda: all(node.is_ready for node in nodes)):
-            raise RunEnded(next(node for node in nodes if not node.is_ready).describe_hang(timeout))
+        if self.settings.revision > 1:
+            self._wait_for_nodes(timeout, lambda node: node.is_initialised)
+            for node in nodes:
+                node.send_topology()
+        self._wait_for_nodes(timeout, lambda node: node.is_ready)
+
+    def _wait_for_nodes(self, timeout: int, has_answered: Callable[[Node], bool]) -> None:
+        nodes = self.nodes.values()
+        if not self.events.advance(timeout, lambda: all(map(has_answered, nodes))):
+            raise RunEnded(next(node for node in nodes if not has_answered(node)).describe_hang(timeout))
 
     def _deliver(self, packet: Packet) -> None:
         sender, now = packet.message.sender, self.events.now

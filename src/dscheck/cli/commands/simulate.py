@@ -10,15 +10,18 @@ from typing import Any, Final
 import click
 
 from dscheck.cli.options.common import request_options
-from dscheck.cli.options.sections import SectionedCommand, option
+from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import OptionError
+from dscheck.common.spelling import suggest
 from dscheck.simulation.search.folder import save_run
+from dscheck.simulation.search.maelstrom_options import explain_maelstrom_option
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.simulate import simulate as simulate_program
+from dscheck.simulation.settings import FAULTS
 from dscheck.simulation.workloads import WORKLOADS
 
 _outputs: Final = Outputs(
@@ -42,24 +45,66 @@ def _parse_variable(text: str) -> tuple[str, str]:
     return name, value
 
 
+def _parse_nemesis(text: str) -> list[str]:
+    names = [name.strip() for name in text.split(",")]
+    if unknown := [name for name in names if name not in FAULTS]:
+        raise click.BadParameter(f"there is no fault {unknown[0]!r}. {suggest(unknown[0], FAULTS)}")
+    return names
+
+
+_maelstrom_options: Final = stack(
+    click.option("-w", "--workload", "named_workload", hidden=True),
+    click.option("--bin", "program", hidden=True),
+    click.option("--nemesis", type=_parse_nemesis, multiple=True, hidden=True),
+    click.option("--availability", hidden=True),
+)
+"""Those that are more than another name for one of ours."""
+
+
+def _translate_maelstrom_options(values: dict[str, Any]) -> None:
+    """Replace the values of `_maelstrom_options`. After --bin, further words are the program's arguments."""
+    words = [word for word in (values["workload"], *values["command"]) if word is not None]
+    workload, program = values.pop("named_workload"), values.pop("program")
+    if words[:1] == ["test"] and (workload or program):  # Maelstrom's subcommand
+        del words[0]
+    if workload is None and words:
+        workload = words.pop(0)
+    if program is not None:
+        words.insert(0, os.path.abspath(program) if os.path.isfile(program) else program)
+    values.update(workload=workload, command=tuple(words))
+    values["faults"] += tuple(name for names in values.pop("nemesis") for name in names)
+    if (share := values.pop("availability")) is not None:
+        values["consistency"] += (f"available:{share}",)
+
+
 class _SimulateCommand(SectionedCommand):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Suggest `--` for an unknown option that may be the node's."""
+        """Explain an unknown option that is Maelstrom's, or that may be the node's."""
         has_separator = "--" in args
         try:
-            return super().parse_args(ctx, args)
+            rest = super().parse_args(ctx, args)
         except click.NoSuchOption as error:
+            name = error.option_name
+            if "_" not in name and (advice := explain_maelstrom_option(name.lstrip("-").replace("-", "_"))):
+                raise click.UsageError(f"dscheck does not have Maelstrom's {name}: {advice}", ctx) from None
             if has_separator:
                 raise
             hint = "If it is an option of your program, put -- before the program."
             raise click.UsageError(f"{error.format_message()} {hint}", ctx) from None
+        if not ctx.resilient_parsing:
+            _translate_maelstrom_options(ctx.params)
+        return rest
 
 
 @click.command(cls=_SimulateCommand, no_args_is_help=True)
-@click.argument("workload")
+@click.argument("workload", required=False, metavar="WORKLOAD")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @request_options(
     SimulationRequest,
+    nodes={"aliases": ["--node-count"]},
+    seconds={"aliases": ["--time-limit"]},
+    runs={"aliases": ["--test-count"]},
+    consistency={"aliases": ["--consistency-models"]},
     latency={"type": _parse_milliseconds},
     topology={"no_effect": [{"workload": tuple(name for name in WORKLOADS if name != "broadcast")}]},
     rate={"type": float, "show_default": True},
@@ -81,6 +126,7 @@ class _SimulateCommand(SectionedCommand):
     metavar="DIR",
     help="New folder for the failure, or for one run of a pass.  [default: WORKLOAD-RUN; none for a pass]",
 )
+@_maelstrom_options
 @_outputs
 @progress_option
 @click.pass_context
@@ -91,14 +137,14 @@ def simulate(
 
     The program can be in any language, and speaks Maelstrom's protocol on its standard streams. WORKLOAD is
     echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-list-append, txn-rw-register,
-    kafka, or a file such as ./mine.py.
+    kafka, or a file such as ./mine.py. Maelstrom's options, such as -w and --bin, work too.
 
     \b
     For example:
       dscheck simulate lin-kv --fault partition --fault power -- ./node
       dscheck replay lin-kv-17
     """
-    if not command:
+    if not (workload and command):
         raise click.UsageError(
             "name a workload and the node's command, as in dscheck simulate echo -- ./node"
         )

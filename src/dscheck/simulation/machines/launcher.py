@@ -15,9 +15,10 @@ import marshal
 import os
 import resource
 import socket
+import stat
 import sys
 from collections import deque
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from itertools import islice
@@ -52,30 +53,42 @@ class Connection:
             self._reader.read()
 
 
-def read_files(roots: Mapping[str, str], mounted: Collection[str] = ()) -> dict[str, bytes]:
-    """Return the first regular files below some named folders. Of a large file, NAME.tail is the end."""
-    files, bytes_left = {}, _MAX_TOTAL_BYTES
-    for name, path in islice(_walk(roots, mounted), _MAX_ENTRIES):
-        if bytes_left and os.path.isfile(path):
-            with suppress(OSError), open(path, "rb") as file:
-                limit = min(bytes_left, _MAX_FILE_BYTES)
-                start = file.seek(max(0, os.path.getsize(path) - limit))
-                files[f"{name}.tail" if start else name] = data = file.read(limit)
-                bytes_left -= len(data)
-    return files
+def read_files(
+    roots: Mapping[str, str], mounted: Collection[str] = ()
+) -> tuple[dict[str, bytes], dict[str, str]]:
+    """Return the first regular files below some named folders, and why others are left out.
 
-
-def _walk(roots: Mapping[str, str], mounted: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield the name and path of each entry, breadth first, except for links and what is mounted."""
+    Of a large file, NAME.tail is the end.
+    """
+    files: dict[str, bytes] = {}
+    unread: dict[str, str] = {}
+    bytes_left = _MAX_TOTAL_BYTES
     queue, skipped = deque(roots.items()), {*roots.values(), *mounted}
-    while queue:
+    for _ in range(_MAX_ENTRIES):
+        if not queue or not bytes_left:
+            break
         name, path = queue.popleft()
-        if not os.path.islink(path):
-            yield name, path
-            with suppress(OSError):  # such as for a file
-                for child in sorted(os.listdir(path)):
-                    if f"{path}/{child}" not in skipped:
-                        queue.append((f"{name}/{child}", f"{path}/{child}"))
+        try:
+            status = os.lstat(path)
+            if stat.S_ISDIR(status.st_mode):
+                children = (child for child in sorted(os.listdir(path)) if f"{path}/{child}" not in skipped)
+                queue.extend((f"{name}/{child}", f"{path}/{child}") for child in children)
+            elif stat.S_ISREG(status.st_mode):
+                limit = min(bytes_left, _MAX_FILE_BYTES)
+                start = max(0, status.st_size - limit)
+                if start and os.path.lexists(f"{path}.tail"):
+                    unread[name] = "it is too large, and the name for its end is taken"
+                    continue
+                with open(path, "rb") as file:
+                    file.seek(start)
+                    files[f"{name}.tail" if start else name] = data = file.read(limit)
+                bytes_left -= len(data)
+            else:
+                unread[name] = "it is not a regular file"
+        except OSError as error:
+            unread[name] = str(error.strerror)
+    reason = f"a node's limit is {_MAX_ENTRIES} entries and {_MAX_TOTAL_BYTES >> 20} MiB"
+    return files, unread | {name: reason for name, _ in islice(queue, _MAX_ENTRIES)}
 
 
 def _launch_machines(engine: ModuleType) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, NamedTuple
 
@@ -43,18 +44,23 @@ class Caveats:
     """The paths outside its own folders that it tried to write. On an isolated machine that fails."""
     was_preempted: bool = False
     """Whether a thread was interrupted in real time, because it made no system call for too long."""
+    unread_files: dict[str, str] = field(default_factory=dict)
+    """Why `read_files` left out a file or folder, by a path such as `n0/data/log`."""
 
     def update(self, other: Caveats) -> None:
         self.system_calls |= other.system_calls
         self.syncs |= other.syncs
         self.outside_files |= other.outside_files
         self.was_preempted |= other.was_preempted
+        self.unread_files |= other.unread_files
 
 
 class Machine(ABC):
     """One node's processes, clock and disk. The disk starts empty, and survives restarts."""
 
     def __init__(self) -> None:
+        self.name = ""
+        """That of its node."""
         self.caveats = Caveats()
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
@@ -98,6 +104,9 @@ class Machine(ABC):
     @abstractmethod
     def read_files(self) -> dict[str, bytes]:
         """Kill the program, and return its files up to a limit. Its working directory is named `data`."""
+
+    def _note_unread_files(self, reasons: Mapping[str, str]) -> None:
+        self.caveats.unread_files |= {f"{self.name}/{path}": reason for path, reason in reasons.items()}
 
     @abstractmethod
     def close(self) -> None:

@@ -145,7 +145,9 @@ class _RealTimeMachine(Machine):
 
     def read_files(self) -> dict[str, bytes]:
         self.kill()
-        return read_files({name: os.path.join(self._folder.name, name) for name in ("data", "tmp")})
+        files, unread = read_files({name: os.path.join(self._folder.name, name) for name in ("data", "tmp")})
+        self._note_unread_files(unread)
+        return files
 
     def close(self) -> None:
         self.kill()

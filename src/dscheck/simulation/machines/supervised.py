@@ -169,7 +169,9 @@ class _SupervisedMachine(Machine):
 
     def read_files(self) -> dict[str, bytes]:
         self.kill()
-        return dict(self._request("read a node's files", ("read_files", ())))
+        files, unread = self._request("read a node's files", ("read_files", ()))
+        self._note_unread_files(unread)
+        return dict(files)
 
     def close(self) -> None:
         if not self.is_closed:

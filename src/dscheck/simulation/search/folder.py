@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
@@ -13,14 +12,16 @@ from typing import Final, NamedTuple, TypeVar
 from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.files import check_writable, create_folder
+from dscheck.common.formatting import join_first
 from dscheck.common.stored import PLAN, StoredFileError
+from dscheck.common.text import escape_unprintable
 from dscheck.harness.plan import Plan
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.result import Simulation, describe_steps
 from dscheck.simulation.search.trial import Setup, Trial, check_process_arguments
 from dscheck.simulation.settings import FAULTS, Settings
 from dscheck.simulation.topologies import TOPOLOGIES
-from dscheck.simulation.trace import Message
+from dscheck.simulation.trace import Message, Run
 from dscheck.simulation.workloads import WorkloadFactory
 
 _Result = TypeVar("_Result", bound=Simulation)
@@ -71,7 +72,8 @@ def save_run(result: _Result, path: Path | None = None) -> _Result:
     try:
         with create_folder(path, numbered=os.path.lexists(path)) as folder:
             _write_run(folder, setup, trial)
-            saved = replace(result, folder=folder)
+            warnings = _describe_unsaved(trial.run.caveats.unread_files | _write_files(folder, trial.run))
+            saved = replace(result, folder=folder, account=result.account + Account(warnings=tuple(warnings)))
             (folder / "page.html").write_text(saved.to_html(), "utf-8")
     except (OSError, DscheckError) as error:
         return replace(
@@ -101,11 +103,27 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         file.writelines(map(_format_message, run.messages))
     for node, log in run.logs.items():
         (folder / f"{node}.log").write_bytes(log)
+
+
+def _write_files(folder: Path, run: Run) -> dict[str, str]:
+    """Write the nodes' files, and return the reason for each that failed."""
+    reasons = {}
     for node, files in run.files.items():
         for name, data in files.items():
-            with suppress(OSError):  # this file system may not allow the name
-                (folder / node / name).parent.mkdir(parents=True, exist_ok=True)
-                (folder / node / name).write_bytes(data)
+            path = folder / node / name
+            try:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                with path.open("xb") as file:  # this file system may take two names for the same
+                    file.write(data)
+            except OSError as error:
+                reasons[f"{node}/{name}"] = str(error.strerror)
+    return reasons
+
+
+def _describe_unsaved(reasons: Mapping[str, str]) -> Iterator[str]:
+    for reason in dict.fromkeys(reasons.values()):
+        paths = [escape_unprintable(path) for path in reasons if reasons[path] == reason]
+        yield f"could not save {join_first(paths)}: {reason}"
 
 
 def _format_message(message: Message) -> bytes:

@@ -23,7 +23,7 @@ from dscheck.common.options import (
 )
 from dscheck.common.spelling import suggest
 from dscheck.harness.plan import MILLISECOND, SECOND
-from dscheck.simulation.settings import FAULTS, MAX_NODES, Distribution, Settings
+from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE, FAULTS, MAX_NODES, Distribution, Settings
 from dscheck.simulation.topologies import TOPOLOGIES
 
 DEFAULTS: Final = Settings()
@@ -109,7 +109,7 @@ class SimulationRequest:
     topology: Annotated[str, _TOPOLOGY] = DEFAULTS.topology
     seconds: Annotated[float, _SECONDS] = DEFAULTS.duration / SECOND
     rate: Annotated[float, _RATE] = DEFAULTS.rate
-    concurrency: Annotated[int | str, _CONCURRENCY] = "10n"
+    concurrency: Annotated[int | str, _CONCURRENCY] = f"{DEFAULT_CLIENTS_PER_NODE}n"
     settle: Annotated[float, _SETTLE] = DEFAULTS.settle / SECOND
     runs: Annotated[int | None, _RUNS] = None
     seed: Annotated[int, _SEED] = 0

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -33,6 +34,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, FaultStep, Plan
 from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.rpc import quote
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
 from dscheck.simulation.search.trial import (
@@ -40,6 +42,7 @@ from dscheck.simulation.search.trial import (
     Runner,
     Setup,
     Trial,
+    list_struck_kinds,
     list_witness_rows,
     list_witness_times,
     quote_log,
@@ -66,7 +69,7 @@ class FailedRun:
     """The check of its history; None if a node failed before the first call."""
     original_steps: int
     needed_faults: tuple[str, ...] = ()
-    """The kinds of fault without which its plan was run, and passed."""
+    """The kinds of fault that struck, and without which it was run and passed."""
     repeats: bool | None = None
     """Whether a second run was identical; None if there was none."""
     is_shrunk: bool = False
@@ -184,6 +187,9 @@ class Simulation(Outcome):
         elif self.failure.verification is not None:
             yield self.failure.verification.report().blocks[0]  # the anomalies
             yield Paragraph(_describe_clients(run, self.failure.verification), "note")
+            if self._setup.workload.source == "lin-kv":
+                for text in _describe_restated_calls(run, self.failure.verification):
+                    yield Paragraph(text, "note")
 
     def _list_facts(self) -> Iterator[Fact]:
         yield from self._list_faults()
@@ -215,12 +221,12 @@ class Simulation(Outcome):
         if self.failure is None:
             return
         needed = self.failure.needed_faults
-        kinds = {step.kind for step in self.failure.plan.steps if isinstance(step, FaultStep)}
+        kinds = list_struck_kinds(self.failure.run)
         if not kinds:
             yield Fact("needs", "no fault")
         if needed:
             which = "it" if len(needed) == 1 else "any one of them"
-            yield Fact("needs", f"{join_with_and(needed)}: without {which}, these steps pass")
+            yield Fact("needs", f"{join_with_and(needed)}: without {which}, the run passes")
         if others := sorted(kinds.difference(needed)):
             yield Fact("may need", join_with_and(others))
 
@@ -341,6 +347,24 @@ def _describe_clients(run: Run, verification: Verification) -> str:
     nodes = {message.sender: message.receiver for message in run.messages if message.sender in clients}
     calls = [f"{client} calls {node}" for client, node in nodes.items()]
     return f"{join_first(calls, 8)}; the lines are those of history.jsonl" if calls else ""
+
+
+def _describe_restated_calls(run: Run, verification: Verification) -> Iterator[str]:
+    """Yield the real request behind each call of the first witness that `LinKv` recorded as another."""
+    requests = {(message.sender, message.sent): message.line for message in run.messages}
+    history = verification.history
+    if history.invoke_time is None:
+        return
+    for row in list_witness_rows(verification):
+        call = history.operation(row)
+        line = requests.get((call.process, int(history.invoke_time[row])))
+        request = json.loads(line)["body"] if line else {"type": call.function}
+        if request["type"] != call.function or call.argument == (None, None):
+            claim = "does not exist" if call.function == "read" else "exists"
+            yield (
+                f"this {call.function} of {call.process} stands for {quote(request)}, "
+                f"whose error said that the key {claim}"
+            )
 
 
 def render_junit(simulation: Simulation) -> str:

@@ -12,7 +12,7 @@ from typing import Final
 
 from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
-from dscheck.simulation.search.trial import Trial, list_witness_times
+from dscheck.simulation.search.trial import Status, Trial, list_struck_kinds, list_witness_times
 from dscheck.simulation.settings import NODE_FAULTS
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
@@ -35,8 +35,10 @@ class Shrinker:
         self._reserve = 0
         """The runs that are kept for testing which faults are needed."""
         self._run_seconds = 0.0
-        self._rejected: dict[tuple[Step, ...], bool] = {}
-        """For each candidate that did not show the anomaly, whether it passed."""
+        self._rejected: dict[tuple[Step, ...], Status] = {}
+        """The candidates that did not become the best plan."""
+        self._passes_without: dict[str, bool] = {}
+        """For each kind of fault, whether the last plan without it that tested something passed."""
         self._repeats: dict[Plan, bool] = {}
 
     @property
@@ -56,10 +58,17 @@ class Shrinker:
 
     @property
     def needed_faults(self) -> tuple[str, ...]:
-        """The kinds of fault without which the best plan was run, and passed."""
+        """The kinds of fault that struck, and without which the best plan was run, and passed.
+
+        If too little of that plan remains to test anything, a larger one must have passed.
+        """
         if self.has_differed:  # it may have passed by chance
             return ()
-        return tuple(kind for kind in self._list_kinds() if self._rejected.get(self._without_kind(kind)))
+        return tuple(filter(self._is_needed, sorted(list_struck_kinds(self.best.run))))
+
+    def _is_needed(self, kind: str) -> bool:
+        status = self._rejected.get(self._without_kind(kind))
+        return status == "passed" or (status == "vacuous" and self._passes_without.get(kind, False))
 
     def run(self, max_runs: int) -> None:
         """Try at most `max_runs` candidates. The first and the last plan are also run a second time."""
@@ -101,13 +110,17 @@ class Shrinker:
         trial = self._attempt(replace(self.best.run.plan, steps=steps))
         self._run_seconds = self._budget.elapsed() - start
         is_less_certain = trial.excuse and not self.best.excuse
-        if trial.has_failed and self.original.check.is_same_violation(trial.check) and not is_less_certain:
+        # After a fault, the recovery phase makes calls of its own, which the plan would not show.
+        hides_calls = trial.run.outcomes and not any(isinstance(step, CallStep) for step in steps)
+        is_same = trial.has_failed and self.original.check.is_same_violation(trial.check)
+        if is_same and not is_less_certain and not (hides_calls and steps):
             self.best = trial
             return True
-        self._rejected[steps] = trial.status in ("passed", "vacuous")
+        self._rejected[steps] = trial.status
         return False
 
     def _shrink(self) -> None:
+        self._remove_kinds()  # while the plan has enough calls to fail without those of the recovery phase
         self._truncate()
         previous = None
         while self.best is not previous:
@@ -144,7 +157,9 @@ class Shrinker:
     def _remove_kinds(self) -> None:
         self._try(step for step in self._steps if isinstance(step, CallStep))
         for kind in self._list_kinds():
-            self._try(self._without_kind(kind))
+            steps = self._without_kind(kind)
+            if not self._try(steps) and (status := self._rejected.get(steps, "vacuous")) != "vacuous":
+                self._passes_without[kind] = status == "passed"
 
     def _remove_chunks(self, step_type: type[Step]) -> None:
         """Remove ever smaller chunks of the calls or the faults, as in delta debugging."""

@@ -25,6 +25,7 @@ from dscheck.simulation.checking import resolve_levels
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.cluster import run_on_cluster
 from dscheck.simulation.search.folder import check_new_folder, save_run
+from dscheck.simulation.search.maelstrom_options import explain_maelstrom_keywords
 from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
 from dscheck.simulation.search.result import Simulation, build_result
 from dscheck.simulation.search.seeds import run_locally, search_seeds
@@ -46,6 +47,7 @@ from dscheck.simulation.workloads import find_workload
 _FEW_RUNS: Final = 10
 
 
+@explain_maelstrom_keywords
 @interruptible
 def simulate(
     workload: str | type[Workload],

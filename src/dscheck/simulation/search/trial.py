@@ -18,16 +18,18 @@ from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, Plan
 from dscheck.simulation.checking import RunCheck, check_run
+from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.real_time import RealTimeHost
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
 from dscheck.simulation.run import execute
 from dscheck.simulation.search.affinity import stay_on_core
-from dscheck.simulation.settings import Settings
+from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE, Settings
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory
 
@@ -119,7 +121,7 @@ class Runner:
 
     def check(self, run: Run, seconds: float | None) -> Trial:
         check = check_run(run, self.setup.workload, self.setup.consistency, seconds)
-        return Trial(run, check, self._find_excuse(run) if check.verdict is Verdict.VIOLATED else None)
+        return Trial(run, check, self._find_excuse(run, check) if check.verdict is Verdict.VIOLATED else None)
 
     def pinned(self) -> AbstractContextManager[None]:
         """Stay on one core within the block, unless the nodes really run in parallel."""
@@ -130,7 +132,7 @@ class Runner:
         state = "read-only" if self.host.is_isolated else "shared between nodes and runs"
         return f"the program tried to write {files}, but files outside its own folders are {state}"
 
-    def _find_excuse(self, run: Run) -> Doubt | None:
+    def _find_excuse(self, run: Run, check: RunCheck) -> Doubt | None:
         caveats = run.caveats
         if caveats.outside_files:
             return Doubt(self.describe_outside_files(caveats), "make it write to its working directory")
@@ -142,7 +144,31 @@ class Runner:
             if caveats.was_preempted and not run.start_time:
                 reason = "the program computed for long without a system call, while simulated time went on"
                 return Doubt(reason, f"raise {format_option('init_timeout')}, or {remedy}")
+        if not run.failure and _is_only_unavailable(check) and _seems_overloaded(run):
+            return Doubt(
+                f"calls may have timed out only because each node had {DEFAULT_CLIENTS_PER_NODE} clients",
+                f"use Maelstrom's default, {format_option('concurrency', '1n')}",
+            )
         return None
+
+
+def _is_only_unavailable(check: RunCheck) -> bool:
+    violated = check.verification.filter_by_verdict(Verdict.VIOLATED) if check.verification else ()
+    return all(result.level.startswith(availability.LEVEL) for result in violated)
+
+
+def _seems_overloaded(run: Run) -> bool:
+    """Whether, with the default number of clients and without a fault, a reply took half its time limit."""
+    settings = run.settings
+    if settings.concurrency != DEFAULT_CLIENTS_PER_NODE * settings.nodes or list_struck_kinds(run):
+        return False
+    last_requests: dict[str, int] = {}
+    for message in run.messages:
+        if is_client(message.sender) and message.sender != SETUP_CLIENT:
+            last_requests[message.sender] = message.sent
+        elif message.sent - last_requests.pop(message.receiver, message.sent) > settings.reply_timeout // 2:
+            return True
+    return False
 
 
 @contextmanager
@@ -195,6 +221,10 @@ def require_start(run: Run) -> None:
             f"Name files by their paths, and set variables with {format_option('env')}.",
             "Instead of `go run`, `cargo run` or the like, build the program first, and name the result.",
         )
+
+
+def list_struck_kinds(run: Run) -> set[str]:
+    return {fault.kind for fault in run.faults if fault.has_struck}
 
 
 def list_witness_rows(verification: Verification) -> list[int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Final
 
@@ -15,6 +15,8 @@ from dscheck.recording.lookup import load_class, parse_file_path
 from dscheck.recording.workloads import load_workload_class
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.rpc import MalformedReplyError
+from dscheck.simulation.settings import REVISION
+from dscheck.simulation.workloads.workload import NodeWorkload
 
 WORKLOADS: Final = {
     "echo": "objects.Echo",
@@ -38,12 +40,20 @@ class WorkloadFactory:
 
     origin: str | type[Workload]
     """A built-in name, `file.py:Class` with an absolute path, or a class."""
+    revision: int = REVISION
+    """As in `Settings`."""
 
     def __call__(self) -> Workload:
-        return self.workload_class(_ACTIVE_KEYS)
+        workload = self.workload_class(_ACTIVE_KEYS)
+        if isinstance(workload, NodeWorkload):
+            workload.settings_revision = self.revision
+        return workload
+
+    def at_revision(self, revision: int) -> WorkloadFactory:
+        return self if revision == self.revision else replace(self, revision=revision)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return WorkloadFactory, (self.origin,)  # a class from a file cannot be imported by name
+        return WorkloadFactory, (self.origin, self.revision)  # a class from a file cannot be imported by name
 
     @cached_property
     def workload_class(self) -> type[Workload]:

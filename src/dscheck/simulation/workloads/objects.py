@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, cast
 
+from dscheck.recording.systems.system import Session
 from dscheck.recording.workloads.workload import Client
-from dscheck.simulation.rpc import KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, DefiniteError, canonicalize
+from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.rpc import (
+    KEY_ALREADY_EXISTS,
+    KEY_DOES_NOT_EXIST,
+    PRECONDITION_FAILED,
+    Body,
+    DefiniteError,
+    canonicalize,
+)
 from dscheck.simulation.workloads.workload import NodeWorkload, get_session, is_integer
 from dscheck.specifications.specification import REFUSED, Call, Specification
 
@@ -64,10 +74,20 @@ class LinKv(NodeWorkload):
 
     Even keys get unique values, which expose every stale read. Odd keys get Maelstrom's values, 0 to 4, which
     expose bugs with zero and with repeated values.
+
+    An error may state whether the key exists, which a register's `cas` cannot return. The call is then
+    recorded as one that can: a read of nil if the key is missing, and a mismatched `cas` from nil if not.
     """
 
     header: ClassVar = {"datatype": "cas-register"}
     verify_level = "linearizable"
+
+    def prepare(self, session: Session) -> None:
+        super().prepare(session)
+        self._written_keys: set[int] = set()
+        """The keys with an acknowledged write."""
+        self._possible_values = Counter[tuple[int, int]]()
+        """For each key and value, the updates that were sent and have not failed."""
 
     def act(self, client: Client) -> None:
         key = self.key(client, uses=50)
@@ -77,18 +97,64 @@ class LinKv(NodeWorkload):
             case ["read"]:
                 _read(client, key)
             case ["write"]:
-                with client.call("write", new, key=key):
-                    get_session(client).request({"type": "write", "key": key, "value": new})
+                self._write(client, key, new)
             case ["cas"]:
-                _compare_and_set(client, key, guess, new)
+                self._compare_and_set(client, key, guess, new)
             case _:
                 old = _read(client, key)
-                _compare_and_set(client, key, guess if old is None else old, new)
+                self._compare_and_set(client, key, guess if old is None else old, new)
 
     def finish(self, client: Client) -> None:
         """Read every key."""
         for [key] in self._resume_used_keys(client):
             _read(client, key)
+
+    def _write(self, client: Client, key: int, new: int) -> None:
+        with client.call("write", new, key=key) as call:
+            if error := self._update(client, key, new, {"type": "write", "key": key, "value": new}):
+                call.result = self._restate(client, key, error)
+
+    def _compare_and_set(self, client: Client, key: int, old: int, new: int) -> None:
+        was_written = key in self._written_keys
+        with client.call("cas", (old, new), key=key) as call:
+            error = self._update(client, key, new, {"type": "cas", "key": key, "from": old, "to": new})
+            if error is None:
+                call.result = True
+            elif self.settings_revision == 1 and error.code in (KEY_DOES_NOT_EXIST, PRECONDITION_FAILED):
+                call.result = False
+            elif error.code != PRECONDITION_FAILED:
+                call.result = self._restate(client, key, error)
+            else:
+                # The value is neither nil nor `old`. Only one of these can be recorded, so take the open one.
+                call.result = False
+                if not was_written and not self._possible_values[key, old]:
+                    _restate_as_existing(client)
+
+    def _update(self, client: Client, key: int, new: int, request: Body) -> DefiniteError | None:
+        self._possible_values[key, new] += 1
+        try:
+            get_session(client).request(request)
+        except DefiniteError as error:
+            self._possible_values[key, new] -= 1
+            return error
+        self._written_keys.add(key)
+        return None
+
+    def _restate(self, client: Client, key: int, error: DefiniteError) -> bool | None:
+        """Restate the pending call, and return its result. Raises the error if it says nothing new."""
+        if self.settings_revision == 1:
+            raise error
+        if error.code == KEY_DOES_NOT_EXIST:
+            cast("SimulatedRecorder", client.recorder).restate_call("read")
+            return None
+        if error.code == KEY_ALREADY_EXISTS and key not in self._written_keys:
+            _restate_as_existing(client)
+            return False
+        raise error
+
+
+def _restate_as_existing(client: Client) -> None:
+    cast("SimulatedRecorder", client.recorder).restate_call("cas", (None, None))
 
 
 def _read(client: Client, key: int) -> int | None:
@@ -103,14 +169,3 @@ def _read(client: Client, key: int) -> int | None:
         session.require(value is None or is_integer(value), "only integers were written")
         call.result = value
     return value
-
-
-def _compare_and_set(client: Client, key: int, old: int, new: int) -> None:
-    with client.call("cas", (old, new), key=key) as call:
-        try:
-            get_session(client).request({"type": "cas", "key": key, "from": old, "to": new})
-            call.result = True
-        except DefiniteError as error:
-            if error.code not in (KEY_DOES_NOT_EXIST, PRECONDITION_FAILED):
-                raise
-            call.result = False

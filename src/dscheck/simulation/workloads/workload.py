@@ -8,12 +8,14 @@ from typing import Any, ClassVar, cast
 from dscheck.recording.systems.system import Session
 from dscheck.recording.workloads.workload import Client, Workload
 from dscheck.simulation.rpc import NodeSession
+from dscheck.simulation.settings import REVISION
 
 
 class NodeWorkload(Workload):
     """A workload whose clients send requests to nodes. An instance serves one run."""
 
     needs_settling: ClassVar[bool] = False
+    settings_revision = REVISION
 
     def prepare(self, session: Session) -> None:
         self._used_keys: set[int] = set()
