@@ -5,14 +5,19 @@ from __future__ import annotations
 import json
 import signal
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from command import dscheck, popen
-from dscheck.recording.command_faults import run_commands
+from dscheck import DscheckError, Verdict, verify
+from dscheck.recording.command_faults import CommandFault, run_commands
 from dscheck.recording.nodes import RealNodes
 from dscheck.recording.processes import wait_until
+from dscheck.recording.run import Run
+from dscheck.recording.systems.databases.sqlite import Sqlite
+from dscheck.recording.workloads import load_workload_class
 from recording.conftest import TIMEOUT_SECONDS
 
 BRIEFLY = ("sqlite", "--for", "0.01s", "--clients", 1, "--rate", 500, "--into", "run", "--verify")
@@ -101,6 +106,7 @@ def test_command_that_hangs_or_cannot_start_fails() -> None:
         (("crash", INJECT, HEAL, "--node-names", "a,a"), "without repetitions"),
         (("crash:leader", INJECT, HEAL, "--node-names", "a,b"), "one name for each node"),
         (("crash:minority", INJECT, HEAL), "at least three"),
+        (("crash", INJECT, HEAL, "--plan", "missing"), "cannot read missing"),
         (("kill", INJECT, HEAL, "--fault", "kill"), "two faults have the name"),
     ],
 )
@@ -108,3 +114,24 @@ def test_bad_fault_is_refused_before_any_command_runs(arguments: tuple[str, ...]
     result = record(*arguments)
     assert (result.exit_code, message in result.output) == (4, True), result.output
     assert not list(Path().iterdir())
+
+
+@pytest.mark.parametrize("target", ["leader", "minority", "majority", "all"])
+def test_too_few_names_are_refused(target: str) -> None:
+    system = SimpleNamespace(schema_name="", network=SimpleNamespace(hosts=range(5)))
+    with pytest.raises(DscheckError, match="3 names for 5 nodes"):
+        CommandFault(f"crash:{target}", INJECT, HEAL, nodes=["a", "b", "c"]).check(system)
+
+
+def test_a_subclass_may_override_strike() -> None:
+    results = []
+
+    class Logged(CommandFault):
+        def strike(self, *arguments):
+            results.append(super().strike(*arguments))
+            return results[-1]
+
+    faults = (Logged("crash", INJECT, HEAL, seconds=0),)
+    workload = load_workload_class("read-your-writes")(2)
+    history = Run(database=Sqlite, workload=workload, faults=faults, seconds=0, clients=1).record(Path("run"))
+    assert (results, list_nodes("healed"), verify(history).verdict) == ([True], ["1"], Verdict.HOLDS)

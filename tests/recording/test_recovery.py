@@ -18,6 +18,7 @@ from dscheck.recording.load import RealLoad
 from dscheck.recording.processes import wait_until
 from dscheck.recording.routing import Router
 from dscheck.recording.run import Run
+from dscheck.recording.systems.databases.sql import SqlSession
 from dscheck.recording.systems.databases.sqlite import Sqlite
 from dscheck.recording.systems.lines import JsonLinesSystem
 from dscheck.recording.systems.system import NoEffect, NotLeader
@@ -330,3 +331,27 @@ def test_a_serializable_database_must_keep_its_writes(items, status: int, tmp_pa
         with transaction:
             transaction.read("x", items)
     assert check_run(recorder.path, JsonLinesSystem, "serializable").exit_code == status
+
+
+@pytest.mark.parametrize(("error", "verdict"), [(TimeoutError, Verdict.UNDECIDED), (NoEffect, Verdict.HOLDS)])
+def test_a_node_may_refuse_requests_but_must_answer_them(record, error, verdict, monkeypatch) -> None:
+    class Broken(SqlSession):
+        errors = (TimeoutError,)
+
+        def run(self, statement, *values):
+            attempts.append(statement)
+            raise error
+
+    class TwoNodes(Sqlite):
+        sizes, settle_seconds = range(2, 3), 0
+
+        def session(self, client=0):
+            return Broken(self) if client % 2 == 0 and client else SqlSession(self)
+
+    attempts = []
+    monkeypatch.setattr(Deadline, "has_passed", property(lambda _: len(attempts) > 3))
+    monkeypatch.setattr(RealLoad, "has_untried_function", lambda _: False)
+    monkeypatch.setattr("dscheck.recording.run._RETRY_INTERVAL", 0)
+    result = verify(record(TwoNodes, "read-your-writes", steps=5, clients=1))
+    assert result.verdict is verdict
+    assert "the final read of node 1 did not complete" in str(result.account.warnings)

@@ -8,7 +8,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND, CallStep, FaultStep
 from dscheck.simulation.checking import check_run
 from dscheck.simulation.workloads import find_workload
-from simulation.fake_machines import FakeHost, Json
+from simulation.fake_machines import Echo, FakeHost, Json
 from simulation.test_run import CALL, Gossip
 
 BROADCAST = find_workload("broadcast")
@@ -128,3 +128,42 @@ def test_final_reads_are_counted_but_test_nothing_alone() -> None:
     run = FakeHost(Gossip).run(workload="broadcast")
     assert run.outcomes == {"read": {"ok": 3, "failed": 0, "unknown": 0}}
     assert check_run(run, BROADCAST).is_vacuous
+
+
+@pytest.mark.parametrize(("revision", "finding"), [(1, None), (2, "hang")])
+def test_a_node_that_is_stuck_in_its_last_request_hangs(revision: int, finding: str | None) -> None:
+    class Stuck(Echo):
+        count = 0
+
+        def on_echo(self, message: Json) -> None:
+            self.count += 1
+            if self.count < 3:
+                super().on_echo(message)
+
+    calls = [CallStep(0, "n0", number) for number in range(3)]
+    run = FakeHost(Stuck).run(*calls, nodes=1, revision=revision, recovery_timeout=3 * SECOND)
+    assert (run.failure and run.failure.kind) == finding
+
+
+def test_an_answer_to_a_concurrent_request_does_not_show_that_a_node_works() -> None:
+    class Stuck(Gossip):
+        count = 0
+
+        def on_echo(self, message: Json) -> None:
+            self.count += 1
+            if self.count == 2:
+                super().on_echo(message)
+
+    run = FakeHost(Stuck).run(CALL, CallStep(CALL.time, "n0", 1), recovery_timeout=3 * SECOND)
+    assert "n0 answered no echo request during recovery" in run.recovery_doubts[0].reason
+
+
+def test_a_step_may_wait_until_the_system_has_recovered_from_the_last() -> None:
+    """The steps of a real run, on simulated nodes."""
+    faults = [FaultStep(0, "kill", SECOND, (node,), "healthy") for node in ("n0", "n1")]
+    calls = [CallStep(time * SECOND, "n2", time) for time in (3, 6)]
+    first, second = FakeHost(Echo).run(*faults, *calls).faults
+    assert 3 * SECOND < second.begin - first.begin < 4 * SECOND
+    unrecovered = FakeHost(Echo).run(*faults)
+    assert len(unrecovered.faults) == 1
+    assert "no operation succeeded after the fault kill" in unrecovered.recovery_doubts[0].reason

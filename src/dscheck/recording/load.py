@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
-from ctypes import Structure, c_bool, c_int64
+from ctypes import Structure, c_int64
 from itertools import count
 from queue import SimpleQueue
 from random import Random
 from threading import Event
+from time import monotonic_ns
 from typing import Final
 
 from dscheck.common.errors import DscheckError
@@ -42,16 +43,19 @@ _PROBE_INTERVAL: Final = 20 * MILLISECOND
 class _Replies(Structure):
     """How one node has treated its clients in the recovery phase. It is shared between processes."""
 
-    _fields_ = (("timeouts", c_int64), ("has_answered", c_bool))
+    _fields_ = (("timeouts", c_int64), ("last_answered", c_int64))
     timeouts: int
-    has_answered: bool
+    """The number of steps that timed out, and began after the last one that was answered."""
+    last_answered: int
 
-    def add(self, error: BaseException | None) -> None:
-        """Enter the end of a step, or of an attempt at a final read."""
+    def add(self, start: int, error: BaseException | None) -> None:
+        """Enter a step, or an attempt at a final read, that began at this value of `monotonic_ns`."""
+        if start < self.last_answered:
+            return
         if any(isinstance(cause, TimeoutError) for cause in _list_causes(error)):
             self.timeouts += 1
         else:
-            self.has_answered = True
+            self.timeouts, self.last_answered = 0, start
 
 
 def _list_causes(error: BaseException | None) -> Iterator[BaseException]:
@@ -130,7 +134,7 @@ class RealLoad(Load):
         return [
             Unanswered(name, "request", replies.timeouts)
             for name, replies in zip(self._names, self._replies, strict=True)
-            if replies.timeouts and not replies.has_answered
+            if replies.timeouts
         ]
 
     def probe(self, node: str) -> None:
@@ -184,7 +188,7 @@ class RealLoad(Load):
             while not stop_event.wait(pause):
                 client, failure = router.choose_client(), None
                 pause = client.random.expovariate(self._rate / self._client_count) if self._rate else 0.0
-                is_recovering = self.progress.attempts.is_recovering
+                start, is_recovering = monotonic_ns(), self.progress.attempts.is_recovering
                 try:
                     self._workload.act(client)
                     client.progress.done += 1
@@ -195,7 +199,7 @@ class RealLoad(Load):
                     if not client.session.is_open:
                         pause = max(pause, _RECONNECT_SECONDS)
                 if is_recovering and client is own_client:
-                    self._replies[number % nodes].add(failure)
+                    self._replies[number % nodes].add(start, failure)
 
     def _run_reader(self, number: int, _: Event) -> None:
         """Make the attempts at the final read of one node, all as one client of the history."""
@@ -205,16 +209,17 @@ class RealLoad(Load):
             client = self._create_client(number, session)
             expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
             while self._read_requests[node].get():
+                start = monotonic_ns()
                 position = dict(client.memory)  # the workload keeps there how far it has read
                 try:
                     self._workload.finish(client)
                 except expected_errors as error:
                     client.handle_error(error)
-                    replies.add(error)
+                    replies.add(start, error)
                     if isinstance(error, NotLeader):
                         self.final_reads.redirecting.add(node)
                     self.final_reads.add(node, summarize_error(error), has_advanced=client.memory != position)
                 else:
-                    replies.add(None)
+                    replies.add(start, None)
                     self.final_reads.add(node)
                 self._reading.discard(node)

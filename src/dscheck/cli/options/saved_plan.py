@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import click
 from click.core import ParameterSource
@@ -11,6 +11,8 @@ from click.core import ParameterSource
 from dscheck.common.errors import DscheckError
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.plan_file import read_plan
+
+_TIMES: Final = click.FloatRange(0, 10**9)
 
 
 def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, Any]) -> dict[str, Any]:
@@ -47,8 +49,9 @@ def _check_ranges(ctx: click.Context, values: dict[str, Any], path: Path) -> Non
     """A plan may have been edited, so check its numbers as if they had been typed."""
     for option in ctx.command.params:
         value = values.get(option.name or "")
-        if isinstance(value, int | float) and isinstance(option.type, click.IntRange | click.FloatRange):
+        if isinstance(value, int | float) and option.name != "seed":
+            is_range = isinstance(option.type, click.IntRange | click.FloatRange)
             try:
-                option.type.convert(value, option, ctx)
+                (option.type if is_range else _TIMES).convert(value, option, ctx)
             except click.BadParameter as error:
                 raise DscheckError(f"{path} has an invalid {option.name}: {error.message}") from None
