@@ -264,8 +264,8 @@ class Run:
             )
             store_account(account, history, failures, findings)
             self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))
-        for finding in (*findings, *failures):
-            report(finding.sentence)
+        for sentence in [one.sentence for one in findings] + [one.sentence for one in failures]:
+            report(sentence)
         return {
             "account": account.to_json(),
             "last_error": self._redact(load.progress.last_error),
