@@ -122,6 +122,7 @@ nav:
       - how-to/maelstrom.md
       - how-to/large-histories.md
       - how-to/record.md
+      - how-to/record-settings.md
       - how-to/record-cluster.md
       - how-to/record-s3.md
       - how-to/record-your-own.md
