@@ -39,7 +39,7 @@ DOCUMENTS = [ROOT / "README.md", *list_files(".md", "docs")]
 SLOW = {
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
-    *("first-log", "first-adapter", "follow", "mutate", "first-simulation"),
+    *("first-log", "first-adapter", "follow", "mutate", "first-simulation", "record-settings"),
     *("symmetry", "any-log", "properties", "random-walks", "views", "index", "notation"),
 }
 
