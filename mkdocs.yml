@@ -170,6 +170,7 @@ nav:
           - explanation/isolation.md
           - explanation/beside-elle.md
           - explanation/staleness.md
+          - explanation/lost-writes.md
       - benchmarks.md
       - comparison.md
   - Glossary: glossary.md

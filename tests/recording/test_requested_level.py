@@ -10,6 +10,7 @@ import pytest
 
 from command import dscheck
 from dscheck import Verdict
+from dscheck.cli import run_check
 from dscheck.cli.run_check import check_run
 from dscheck.recording.systems import load_system_class
 
@@ -99,3 +100,29 @@ def test_junit_does_not_replace_a_foreign_file() -> None:
     Path("notes.xml").write_text("<notes/>")
     assert "is not junit output" in dscheck("record", "sqlite", *BRIEFLY, "--junit", "notes.xml").output
     assert not Path("run").exists()
+
+
+def test_levels_that_were_not_requested_have_a_time_limit_of_their_own(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(run_check, "_choose_side_limit", lambda _: 0.0)
+    etcd, file = load_system_class("etcd"), write_history(STALE_SET)
+    assert check_run(file, etcd, "serializable").sentence() == "history.jsonl is consistent-prefix"
+    assert check_run(file, etcd, "linearizable").verdict is Verdict.VIOLATED
+    assert check_run(file, load_system_class("postgres"), "serializable").verdict is Verdict.VIOLATED
+
+
+@pytest.mark.slow
+def test_the_time_limit_leaves_the_run_undecided() -> None:
+    completed = dscheck("record", "sqlite", *BRIEFLY, "--verify", "--time", "0.000001s")
+    assert (completed.exit_code, "raise --time" in completed.output) == (3, True), completed.output
+
+
+@pytest.mark.slow
+def test_a_recorded_history_declares_its_final_reads_complete() -> None:
+    dscheck("record", "sqlite", *BRIEFLY)
+    lines = Path("run/history.jsonl").read_text().splitlines(keepends=True)
+    end = next(index for index, line in enumerate(lines) if '"final":true' in line)
+    Path("run/history.jsonl").write_text("".join(lines[: end + 1]))
+    completed = dscheck("verify", "run", "--consistency", "read-committed")
+    assert (completed.exit_code, "but no final read" in completed.output) == (3, True), completed.output

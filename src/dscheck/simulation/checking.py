@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Final
@@ -13,14 +13,17 @@ from typing import Final
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.caveats.clock_resolution import needs_real_time
 from dscheck.consistency.caveats.vacuity import measure_activity
 from dscheck.consistency.data_types.data_type import MinimalTest
 from dscheck.consistency.data_types.registry import get_data_type
-from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.durability.check import Durability, check_durability
+from dscheck.consistency.interpretation.passes import Decisions, interpret
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
 from dscheck.consistency.level_result import undecided_if_violated
 from dscheck.consistency.levels import resolve
 from dscheck.consistency.replication import availability
+from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
 from dscheck.histories.formats import native
@@ -33,6 +36,8 @@ _LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
 """A comma, unless it separates the parameters of one level."""
 _SETTLED_LEVELS: Final = ("convergent", "lossless")
 """If no read is marked as final, these levels take the last ones, which may rightly be stale."""
+_CRASHES: Final = ("kill", "power", "restart")
+_WEAK_SERVICES: Final = ("seq-kv", "lww-kv")
 _SAMPLE_STEPS: Final = 50
 _FAILURE_PHRASES: Final = {
     "exit": "has a node that exited",
@@ -115,6 +120,10 @@ def check_run(
         verification = _verify(history, workload_factory, levels, seconds)
         if run.limit or (workload_factory.needs_settling and history.final is None):
             verification = _discount_unsettled(verification)
+        elif verification.verdict is not Verdict.VIOLATED and _must_be_durable(run, workload_factory, levels):
+            # among many runs, some would have replicas that rightly order two writes against real time
+            durability = check_durability(interpret(history, Request()), levels, replicas_may_reorder=True)
+            verification = Durability(durability.violation).add_to(verification)  # replicas need not converge
     if run.failure:
         phrase = _FAILURE_PHRASES.get(run.failure.kind, "has a node that failed")
         return RunCheck(Verdict.VIOLATED, phrase, verification, frozenset({run.failure.kind}))
@@ -128,6 +137,36 @@ def check_run(
     if verification.verdict is Verdict.HOLDS:
         return RunCheck(verification.verdict, _format_phrase(verification), verification)
     return _build_undecided(run, verification, _explain_undecided(verification))
+
+
+def find_settling_variant(
+    run: Run, workload_factory: WorkloadFactory, consistency: Sequence[str]
+) -> WorkloadFactory | None:
+    """Return the workload with which to repeat a run, if only settled final reads can show a lost write."""
+    if workload_factory.needs_settling or not workload_factory.has_final_read:
+        return None
+    if not _must_be_durable(run, workload_factory, _choose_levels(workload_factory, consistency)):
+        return None
+    return _SettlingFactory(*(getattr(workload_factory, one.name) for one in fields(workload_factory)))
+
+
+class _SettlingFactory(WorkloadFactory):
+    @property
+    def needs_settling(self) -> bool:
+        return True
+
+
+def _must_be_durable(run: Run, workload_factory: WorkloadFactory, levels: Sequence[str]) -> bool:
+    """Whether a crash may have lost a write that the levels overlook, and the final reads must show it.
+
+    A user's final read may be partial, and a weak service may return old values for ever.
+    """
+    has_crash = any(fault.has_struck and fault.kind in _CRASHES for fault in run.faults)
+    if not has_crash or run.recovery_doubts or workload_factory.source not in WORKLOADS:
+        return False
+    if any(map(needs_real_time, levels)):
+        return False
+    return not any(message.receiver in _WEAK_SERVICES for message in run.messages)
 
 
 def _verify(

@@ -92,7 +92,9 @@ def include_durability(state: Interpretation, result: Verification) -> Verificat
     return check_durability(state, levels).add_to(result)
 
 
-def check_durability(state: Interpretation, levels: Sequence[str]) -> Durability:
+def check_durability(
+    state: Interpretation, levels: Sequence[str], *, replicas_may_reorder: bool = False
+) -> Durability:
     """Check a history whose final reads are complete. `levels` are those that the system promises."""
     history, decisions = state.history, state.decisions
     is_guess = state.source.alternatives or state.left_out_options or decisions.is_initial_unknown
@@ -105,20 +107,20 @@ def check_durability(state: Interpretation, levels: Sequence[str]) -> Durability
     cells = list_cells(history, decisions.datatype)
     if decisions.datatype == "bank" and "read-uncommitted" in levels and not _is_total_kept(cells):
         return Durability()  # a balance may be based on a transfer that was rolled back
-    return _check_cells(history, cells, levels)
+    finder = LossFinder(
+        history,
+        cells,
+        orders_writes=_implies_any(levels, _WITH_ORDERED_WRITES) and not replicas_may_reorder,
+        allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
+    )
+    return _check_cells(history, cells, finder)
 
 
 def _is_total_kept(accounts: Sequence[Cell]) -> bool:
     return not sum(read.value - account.initial for account in accounts for read in account.reads)
 
 
-def _check_cells(history: History, cells: Sequence[Cell], levels: Sequence[str]) -> Durability:
-    finder = LossFinder(
-        history,
-        cells,
-        orders_writes=_implies_any(levels, _WITH_ORDERED_WRITES),
-        allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
-    )
+def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) -> Durability:
     doubts = _doubt_unread(list(finder.iter_unread()))
     missing = list(finder.iter_losses(NEVER))
     if not missing:

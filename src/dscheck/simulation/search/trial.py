@@ -21,7 +21,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND, Plan
-from dscheck.simulation.checking import RunCheck, check_run
+from dscheck.simulation.checking import RunCheck, check_run, find_settling_variant
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.machines.program import Program
@@ -115,6 +115,11 @@ class Runner:
         deadline = monotonic() + (limit if left is None else min(left, limit))
         run = execute(self.host, self.setup.workload, self.setup.settings, plan, deadline)
         trial = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
+        settling = find_settling_variant(run, self.setup.workload, self.setup.consistency)
+        if settling and not trial.has_failed:
+            run = execute(self.host, settling, self.setup.settings, run.plan, deadline)
+            settled = self.check(run, budget.remaining(CHECK_SECONDS).seconds)
+            trial = settled if settled.has_failed else trial
         if budget.is_expired and not trial.has_failed:
             raise RunCutOff(run.simulated_time)
         return trial
