@@ -75,7 +75,7 @@ def test_invalid_settings_are_refused(change: dict[str, Any], problem: str) -> N
 def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
     stored = {"seed": 0, "steps": [CallStep(0, "n0", 0).to_json(), step]}
     with pytest.raises(StoredFileError, match=rf"steps\[1\]: .*{problem}"):
-        Plan.from_json(stored).validate(["n0"], ["kill"])
+        Plan.from_json(stored).validate(Settings())
 
 
 def test_stored_settings_without_a_revision_have_the_first():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import asdict, dataclass
-from typing import Any, Final, Literal, get_args
+from typing import Any, Final, Literal, Protocol, get_args
 
 from dscheck.common.options import OptionError
 from dscheck.common.stored import Shape, StoredFileError, find_mismatch
@@ -17,8 +17,14 @@ MILLISECOND: Final = 10**6
 SECOND: Final = 10**9
 MAX_CALLS: Final = 1_000_000
 _MAX_TIME: Final = 7 * 24 * 3600 * SECOND
+MAX_REAL_TIME: Final = 10**9 * SECOND
 
 Trigger = Literal["time", "healthy", "reply", "message", "write", "rename"]
+
+
+def to_nanoseconds(seconds: float) -> int:
+    """Convert a time of a real run, which may be infinite."""
+    return round(max(0, min(seconds * SECOND, MAX_REAL_TIME)))
 
 
 def get_fault_kind(fault: str) -> str:
@@ -69,8 +75,11 @@ class FaultStep:
     """How many of the trigger's events it waits for."""
 
     def __post_init__(self) -> None:
-        require_time("time", self.time)
-        require_time("duration", self.duration)
+        for name in ("time", "duration"):
+            if self.trigger == "healthy":  # a real run may last longer than a simulation
+                require_range(name, getattr(self, name), 0, MAX_REAL_TIME)
+            else:
+                require_time(name, getattr(self, name))
         require_range("trigger_count", self.trigger_count, 1, MAX_CALLS)
         require_range("amount", self.amount, *((-_MAX_TIME, _MAX_TIME) if self.kind == "clock" else (0, 100)))
         if not self.nodes or len(set(self.nodes)) < len(self.nodes):
@@ -91,6 +100,16 @@ class FaultStep:
 
 
 Step = CallStep | FaultStep
+
+
+class PlanSettings(Protocol):
+    """The names that the steps of a plan may use."""
+
+    @property
+    def node_names(self) -> Collection[str]: ...
+
+    @property
+    def known_faults(self) -> Collection[str]: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,18 +136,18 @@ class Plan:
                 raise StoredFileError(f"plan.steps[{index}]: {error}") from None
         return cls(data["seed"], tuple(steps))
 
-    def validate(self, names: Collection[str], faults: Collection[str]) -> None:
+    def validate(self, settings: PlanSettings) -> None:
         """Raise StoredFileError if a step names an unknown node or fault, or two calls have one number."""
         numbers = set()
         for index, step in enumerate(self.steps):
             nodes = {step.node} if isinstance(step, CallStep) else set(step.nodes)
-            if unknown := nodes.difference(names):
+            if unknown := nodes.difference(settings.node_names):
                 raise StoredFileError(f"plan.steps[{index}]: there is no node {min(unknown)!r:.80}")
             if isinstance(step, CallStep):
                 if step.number in numbers:
                     raise StoredFileError(f"plan.steps[{index}]: another call has the number {step.number}")
                 numbers.add(step.number)
-            elif step.fault not in faults:
+            elif step.fault not in settings.known_faults:
                 raise StoredFileError(f"plan.steps[{index}]: there is no fault {step.fault!r:.80}")
 
 

@@ -11,7 +11,7 @@ from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Fault, Nodes
-from dscheck.harness.plan import SECOND, FaultStep
+from dscheck.harness.plan import SECOND, FaultStep, to_nanoseconds
 from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.histories.history import NodeFailure
@@ -40,7 +40,7 @@ class RealNodes(Nodes):
         self._monitor = NodeMonitor(system)
         self._leader: int | None = None
         self.names = name_nodes(count_nodes(system))
-        self.election_time = round(system.election_seconds * SECOND)
+        self.election_time = to_nanoseconds(system.election_seconds)
 
     def draw_rounds(
         self, names: Sequence[str], harness: Harness, duration: int, seed: int
@@ -59,7 +59,7 @@ class RealNodes(Nodes):
             seconds, targets = command.seconds, command._draw_targets(self._system, rng) or self.names
         else:
             seconds, targets = faults.get_duration(self._system), faults.draw_targets(fault, self.names, rng)
-        return FaultStep(time, fault, round(seconds * SECOND), tuple(targets), "healthy")
+        return FaultStep(time, fault, to_nanoseconds(seconds), tuple(targets), "healthy")
 
     def _list_targets(self, fault: str) -> Sequence[str]:
         """Return the names that the steps of a fault may have."""

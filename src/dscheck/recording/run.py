@@ -17,7 +17,7 @@ from dscheck.common.redaction import redact
 from dscheck.common.stored import RUN
 from dscheck.harness.account import NO_FINAL_READ
 from dscheck.harness.environment import Environment
-from dscheck.harness.plan import MILLISECOND, SECOND, Plan
+from dscheck.harness.plan import MILLISECOND, SECOND, Plan, to_nanoseconds
 from dscheck.harness.recovery import RecoveryRules
 from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder, SharedRecorder
@@ -129,10 +129,14 @@ class Run:
             self._check_faults(database, report)
             version = database.version()
             report(f"{version} is ready")
+            if self.server_settings:
+                report(database.server_settings.describe())
             if network.description:
                 report(network.description)
             with closing(database.session()) as session, _explain_errors(session, folder, report):
                 self.workload.prepare(session)
+                if database.disk:  # a loss of power must not take the tables, even if the server never syncs
+                    database.disk.sync()
                 outcome = self._record_history(database, session, folder / HISTORY_FILE, report)
                 metadata = {
                     **RUN.header(),
@@ -176,7 +180,9 @@ class Run:
     def _validate(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
             advice = f"use `--workload {self.database.default_workload}`"
-            if not is_built_in(self.workload.act):
+            if get_workload_name(self.workload) == self.database.default_workload:
+                advice = f"choose a workload for one of its interfaces: {', '.join(self.database.offers)}"
+            elif not is_built_in(self.workload.act):
                 advice += f", or set `needs` in your workload to one of {', '.join(self.database.offers)}"
             raise DscheckError(f"{self.database.name} does not support {needs} workloads: {advice}")
         for fault in self.faults:
@@ -209,7 +215,8 @@ class Run:
             "longest": workload.longest,
         }
         fields = ("clients", "processes", "rate", "seconds", "seed")
-        return load | {name: getattr(self, name) for name in fields} | {"faults": self._fault_names}
+        choices = {"faults": self._fault_names, "server_settings": dict(self.server_settings)}
+        return load | {name: getattr(self, name) for name in fields} | choices
 
     def _redact(self, text: str) -> str:
         return redact(text, [self.url])
@@ -235,10 +242,10 @@ class Run:
         options = {name: getattr(self, name) for name in ("clients", "processes", "rate", "seed")}
         load = RealLoad(database, self.workload, recorder, clock, **options)
         rules = RecoveryRules(
-            timeout=round(timeout * SECOND),
+            timeout=to_nanoseconds(timeout),
             has_final_read=has_final_read(self.workload),
             retry_interval=_RETRY_INTERVAL,
-            settle=round(database.settle_seconds * SECOND) if len(nodes.names) > 1 else None,
+            settle=to_nanoseconds(database.settle_seconds) if len(nodes.names) > 1 else None,
         )
         harness, findings = Harness(Environment(clock, nodes, load), rules), list[Finding]()
         clock.check = load.raise_failure
@@ -283,10 +290,10 @@ class Run:
         load: RealLoad,
     ) -> None:
         """Wait until the clients work, and then run the given plan, or else rounds of faults."""
-        duration = round(self.seconds * SECOND)
+        duration = to_nanoseconds(self.seconds)
         harness.start(self.plan.steps if self.plan else ())
         if not database.has_leader:  # its first election may only be slow
-            timeout = round(get_start_timeout() * SECOND)
+            timeout = to_nanoseconds(get_start_timeout())
             clock.advance(timeout, lambda: load.progress.done > 0 or bool(nodes.list_failed()))
             database.has_leader = database.leader() is not None
         try:
@@ -314,7 +321,10 @@ class Run:
     def _save_plan(self, folder: Path, plan: Plan) -> None:
         workload = self.workload
         values = vars(self) | {"keys": workload.keys, "skew": workload.skew, "longest": workload.longest}
-        values["program"] = self.program and str(self.program)
+        values |= {
+            "program": self.program and str(self.program),
+            "server_settings": dict(self.server_settings),
+        }
         saved = SavedPlan(
             system=format_system_source(self.database),
             has_url=bool(self.url),

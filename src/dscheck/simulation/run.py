@@ -24,7 +24,7 @@ from dscheck.simulation.load import SimulatedLoad
 from dscheck.simulation.machines.machine import Caveats, Host
 from dscheck.simulation.rounds import Rounds
 from dscheck.simulation.rpc import MalformedReplyError
-from dscheck.simulation.settings import FAULTS, Settings
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.trace import Failure, Limit, Message, RunEnded
 from dscheck.simulation.trace import Run as Run
 from dscheck.simulation.workloads import WorkloadFactory
@@ -49,7 +49,7 @@ def execute(
     Raises DscheckError if the plan does not fit the settings, the program cannot be started, or the workload
     has a bug.
     """
-    plan.validate(settings.node_names, FAULTS)
+    plan.validate(settings)
     with ExitStack() as stack:
         machines = [stack.enter_context(closing(host.create_machine())) for _ in range(settings.nodes)]
         events = EventQueue(is_virtual=host.is_virtual, deadline=deadline)

@@ -94,6 +94,10 @@ class Settings:
         return tuple(f"n{index}" for index in range(self.nodes))
 
     @property
+    def known_faults(self) -> tuple[str, ...]:
+        return FAULTS
+
+    @property
     def calls(self) -> int:
         """The number of calls in a drawn plan."""
         return max(1, round(self.rate * self.duration / SECOND))

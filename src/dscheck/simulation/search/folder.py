@@ -19,7 +19,7 @@ from dscheck.harness.plan import Plan
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.result import Simulation, describe_steps
 from dscheck.simulation.search.trial import Setup, Trial, check_process_arguments
-from dscheck.simulation.settings import FAULTS, Settings
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.topologies import TOPOLOGIES
 from dscheck.simulation.trace import Message, Run
 from dscheck.simulation.workloads import WorkloadFactory
@@ -139,7 +139,7 @@ def read_run(folder: Path) -> SavedRun:
     stored = PLAN.read(file, _SHAPE, _FIX)
     try:
         settings, plan = Settings.from_json(stored["settings"]), Plan.from_json(stored["plan"])
-        plan.validate(settings.node_names, FAULTS)
+        plan.validate(settings)
         check_process_arguments(stored["command"], stored["environment"])
         check_process_arguments([stored["workload"]], stored["variables"])
     except DscheckError as error:
