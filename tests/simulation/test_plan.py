@@ -78,7 +78,12 @@ def test_invalid_steps_are_refused(step: dict[str, Any], problem: str) -> None:
         Plan.from_json(stored).validate(Settings())
 
 
-def test_stored_settings_without_a_revision_have_the_first():
+def test_stored_settings_without_a_revision_have_the_first() -> None:
     stored = Settings().to_json()
     assert stored.pop("revision") == 2
     assert Settings.from_json(stored).revision == 1
+
+
+def test_stored_settings_of_a_later_revision_are_refused() -> None:
+    with pytest.raises(StoredFileError, match="upgrade dscheck"):
+        Settings.from_json(Settings().to_json() | {"revision": 3})

@@ -119,6 +119,8 @@ class Settings:
     def from_json(cls, data: Any) -> Settings:
         """Raises StoredFileError with the problem; the caller adds the name of the file."""
         require_shape(data, _SETTINGS_SHAPE, "settings")
+        if data.get("revision", 1) > REVISION:
+            raise StoredFileError(f"settings: revision {data['revision']} is too new, so upgrade dscheck")
         values = {"revision": 1} | {
             field.name: data[field.name] for field in fields(cls) if field.name in data
         }
