@@ -115,7 +115,9 @@ class Exchange:
 
     def check(self, *consistency: str, seconds: float | None = None) -> RunCheck:
         history, outcomes = self.clients.recorder.to_bytes(), self.clients.outcomes
-        run = SimpleNamespace(history=history, outcomes=outcomes, failure=None, limit=None, account=Account())
+        run = SimpleNamespace(
+            history=history, outcomes=outcomes, failure=None, limit=None, account=Account(), faults=()
+        )
         return check_run(cast("Run", run), self.factory, consistency, seconds)
 
 
