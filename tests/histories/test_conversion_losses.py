@@ -131,7 +131,7 @@ METADATA_FEATURES = {
     "suspected_time_unit": hint("looks_like", "ms"),
     "has_whole_final_polls": hint("whole_final_polls", True),
     "node_failures": hint("node_failures", (("node 1 exited", "panic"),)),
-    "findings": hint("findings", (("durability", "a table is gone"),)),
+    "findings": hint("findings", (("durable", "a table is gone"),)),
 }
 OTHER_HINTS = {
     **dict.fromkeys(("capacity", "rate", "permits", "tolerance", "late", "missing"), 2),

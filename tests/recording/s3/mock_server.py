@@ -80,11 +80,18 @@ class Store:
 
     def list_objects(self, request: Request) -> Reply:
         keys = sorted(key for key in self.objects if key.startswith(request.query["prefix"]))
+        keys = [key for key in keys if key > request.query.get("continuation-token", "")]
         page = keys[: int(request.query.get("max-keys", 5))]
+        return self.format_page(page, page[-1] if page != keys else None)
+
+    def format_page(self, page: list[str], token: str | None) -> Reply:
+        """The page is truncated unless `token` is None."""
         parts = [
             f"<Contents><Key>{key}</Key><ETag>{etag(self.objects[key])}</ETag></Contents>" for key in page
         ]
-        parts.append(f"<IsTruncated>{str(page != keys).lower()}</IsTruncated>")
+        parts.append(f"<IsTruncated>{str(token is not None).lower()}</IsTruncated>")
+        if token:
+            parts.append(f"<NextContinuationToken>{token}</NextContinuationToken>")
         return Reply(200, f"<ListBucketResult>{''.join(parts)}</ListBucketResult>".encode())
 
 

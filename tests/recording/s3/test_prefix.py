@@ -39,7 +39,7 @@ def test_a_prefix_in_use_is_left_alone(store: Store, monkeypatch) -> None:
 
 
 def test_a_listing_that_ignores_the_prefix_deletes_nothing_else(store: Store) -> None:
-    store.intercept = lambda request: request.query.update({"prefix": "", "max-keys": "1000"})
+    store.intercept = lambda request: request.query.update({"prefix": ""})
     assert record(store.endpoint).exit_code == 0
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from dscheck.recording.processes import wait_until
 from dscheck.recording.run import Run
+from dscheck.recording.systems.findings import LostDataError, ProtocolError
 from dscheck.recording.systems.s3.bucket import S3, S3Session
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads import buckets
@@ -63,6 +64,57 @@ def test_a_failed_request_is_sent_once(store: Store, session: S3Session, reply: 
     with pytest.raises(OSError, match=r"HTTP|listing|closed"):
         session.list_objects("", 1)
     assert len(store.requests) == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("pages", "problem"),
+    [
+        ([("a", "1"), ("", "2"), ("bc", "2"), ("", None)], None),
+        ([("a", "")], "no continuation token"),
+        ([("a", "1"), ("", "2"), ("", "1")], "form a loop"),
+        ([("ab", "1"), ("bc", None)], "b' twice"),
+        ([("b", "1"), ("a", None)], "out of order"),
+        ([("abc", None)], "max-keys is 2"),
+    ],
+)
+def test_pages_are_checked(store: Store, session: S3Session, pages, problem: str | None) -> None:
+    for key in "abc":
+        session.put(key, key)
+    replies = iter(pages)
+
+    def reply(request):
+        keys, token = next(replies)
+        return store.format_page([request.query["prefix"] + key for key in keys], token)
+
+    store.intercept = reply
+    if problem is None:
+        assert [entry["key"] for entry in session.list_all("", 2)] == ["a", "b", "c"]
+    else:
+        with pytest.raises(ProtocolError, match=problem):
+            session.list_all("", 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("continuation", "status"), [("works", 0), ("skips a key", 1), ("fails", 3)])
+def test_every_run_continues_a_listing(store: Store, continuation: str, status: int) -> None:
+    def intercept(request):
+        token = request.query.get("continuation-token", "")
+        if token and continuation == "skips a key":
+            request.query["continuation-token"] = token.replace(".a", ".b")
+        return error(500, "InternalError") if token and continuation == "fails" else None
+
+    store.intercept = intercept
+    result = record(store.endpoint, "--verify", "--clients", 1)
+    assert result.exit_code == status, result.output
+
+
+@pytest.mark.slow
+def test_a_missing_bucket_is_lost_data(store: Store, session: S3Session, monkeypatch) -> None:
+    monkeypatch.setattr("dscheck.recording.systems.findings.GRACE_SECONDS", 0)
+    store.intercept = lambda _: error(404, "NoSuchBucket")
+    with pytest.raises(LostDataError, match="the bucket is gone"), session.transaction():
+        session.get("a")
 
 
 def test_a_truncated_body_is_not_a_value(store: Store, session: S3Session) -> None:

@@ -5,7 +5,8 @@ A session or a workload raises a `FindingError`. That ends the run, and the hist
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import pairwise
 from typing import ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -24,13 +25,22 @@ class FindingError(DscheckError):
 class LostDataError(FindingError):
     """The system acknowledged that it had created something, and no longer has it."""
 
-    level = "durability"
+    level = "durable"
 
 
 class ProtocolError(FindingError):
     """A reply, or the lack of one, breaks the system's protocol whatever its state."""
 
     level = "protocol"
+
+
+def require_ascending(keys: Iterable[str], listing: str) -> None:
+    """Raise ProtocolError unless each key of a `listing` is greater than the one before it."""
+    for earlier, later in pairwise(keys):
+        if later == earlier:
+            raise ProtocolError(f"{listing} returns the key {later!r} twice")
+        if later.encode(errors="surrogateescape") < earlier.encode(errors="surrogateescape"):
+            raise ProtocolError(f"{listing} is out of order: the key {later!r} follows {earlier!r}")
 
 
 def require_present(is_missing: Callable[[], bool], name: str) -> None:

@@ -24,6 +24,7 @@ _RACING_SHARE: Final = 0.8
 _PAGE_SIZE: Final = 1000
 _UNKNOWN_ETAG: Final = "0" * 32
 _OPENING_FOLDER: Final = "opening"
+_PAGED_LISTING: Final = "listing of several pages"
 _Request = Callable[[Client, str], object]
 
 
@@ -70,15 +71,32 @@ def _delete(client: Client, key: str) -> None:
         _get_session(client).delete(key)
 
 
-def _list(client: Client, prefix: str, limit: int = _PAGE_SIZE) -> list[str]:
-    with client.call("range", {"prefix": prefix, "limit": limit, "atomic": False}) as call:
-        call.result = _get_session(client).list_objects(prefix, limit)
-    return [entry["key"] for entry in call.result["entries"]]
+def _list(client: Client, prefix: str, page_size: int = _PAGE_SIZE) -> list[str]:
+    """Record all pages as one call: a store may serve later pages from the state of the first."""
+    try:
+        with client.call("range", {"prefix": prefix, "atomic": False}) as call:
+            entries = _get_session(client).list_all(prefix, page_size)
+            call.result = {"entries": entries, "more": False}
+    except (NoEffect, OSError) as error:
+        if page_size < _PAGE_SIZE:
+            client.progress.attempts.record_failure([_PAGED_LISTING], summarize_error(error))
+        raise
+    if len(entries) > page_size:
+        client.progress.attempts.record_success([_PAGED_LISTING])
+    return [entry["key"] for entry in entries]
 
 
 def _list_folder(client: Client, key: str) -> None:
-    limit = client.random.randint(1, 4) if client.random.random() < 0.25 else _PAGE_SIZE
-    _list(client, f"{key.partition('/')[0]}/", limit)
+    folder = key.partition("/")[0]
+    is_paged = folder != _OPENING_FOLDER and client.random.random() < 0.25  # that one grows with the clients
+    _list(client, f"{folder}/", client.random.randint(1, 4) if is_paged else _PAGE_SIZE)
+
+
+def _list_in_pages(client: Client, key: str) -> None:
+    """Write three keys, and list them with one on each page."""
+    for suffix in "abc":
+        _put(client, f"{key}.{suffix}")
+    _list(client, f"{key}.", page_size=1)
 
 
 _READS: Final = (_get, _head, _list_folder)
@@ -93,6 +111,7 @@ _OPENING: Final[tuple[_Request, ...]] = (
     _delete,
     _replace,  # must be refused: the key is absent
     *_READS,
+    _list_in_pages,
 )
 
 
@@ -124,7 +143,7 @@ class ConditionalWrites(Workload):
             client.memory["opening"] = f"{_OPENING_FOLDER}/{client.next()}", iter(_OPENING)
         key, requests = client.memory["opening"]
         for request in requests:
-            if request in _READS or request in self._writes:
+            if request in (*_READS, _list_in_pages, *self._writes):
                 request(client, key)
 
     def _write(self, client: Client, write: _Request, key: str) -> None:

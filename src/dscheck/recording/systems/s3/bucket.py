@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.findings import ProtocolError, require_ascending, require_present
 from dscheck.recording.systems.s3.connection import Connection, ReplyError
-from dscheck.recording.systems.s3.prefix import Prefix, list_page
+from dscheck.recording.systems.s3.prefix import Prefix, list_page, list_pages
 from dscheck.recording.systems.s3.settings import read_settings
 from dscheck.recording.systems.system import NoEffect, Session, System
 
@@ -52,7 +54,7 @@ class S3(System):
 
 
 class S3Session(Session):
-    """Each method sends one request. Keys are relative to the run's prefix; versions are unquoted ETags."""
+    """No request is retried. Keys are relative to the run's prefix; versions are unquoted ETags."""
 
     errors = (OSError,)
 
@@ -69,7 +71,7 @@ class S3Session(Session):
         self._is_open = False
 
     def run(self, statement: str, *values: Any) -> Any:
-        raise DscheckError("s3 has no statements: call the session's get, head, put, delete or list_objects")
+        raise DscheckError("s3 has no statements: call the session's get, head, put, delete or list_all")
 
     def get(self, key: str) -> dict[str, Any]:
         if (reply := self._request("get_object", key)) is None:
@@ -108,12 +110,44 @@ class S3Session(Session):
         self._request("delete_object", key)
 
     def list_objects(self, prefix: str, limit: int) -> dict[str, Any]:
+        """Return the first page of a listing."""
         page = list_page(self._connection, "list_objects_v2", self._qualify(prefix), MaxKeys=limit)
-        entries = [
-            {"key": entry["Key"].removeprefix(self._prefix.text), "version": _get_etag(entry)}
-            for entry in page.get("Contents", ())
-        ]
-        return {"entries": entries, "more": page["IsTruncated"]}
+        return {
+            "entries": list(map(self._decode_entry, page.get("Contents", ()))),
+            "more": page["IsTruncated"],
+        }
+
+    def list_all(self, prefix: str, page_size: int) -> list[dict[str, str]]:
+        """Return the entries of all pages of a listing. Raises ProtocolError if the pages do not fit."""
+        entries: list[dict[str, Any]] = []
+        for page in list_pages(self._connection, "list_objects_v2", self._qualify(prefix), MaxKeys=page_size):
+            if len(page) > page_size:
+                raise ProtocolError(
+                    f"a page of the listing of {prefix} has {len(page)} keys, but max-keys is {page_size}"
+                )
+            require_ascending([entry["Key"] for entry in (*entries[-1:], *page)], f"the listing of {prefix}")
+            entries += page
+        return list(map(self._decode_entry, entries))
+
+    def _decode_entry(self, entry: dict[str, Any]) -> dict[str, str]:
+        return {"key": entry["Key"].removeprefix(self._prefix.text), "version": _get_etag(entry)}
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Raises LostDataError if the bucket is gone."""
+        try:
+            yield
+        except ReplyError as error:
+            if error.code == "NoSuchBucket":
+                require_present(self._lacks_bucket, "the bucket")
+            raise
+
+    def _lacks_bucket(self) -> bool:
+        try:
+            self.list_objects("", limit=1)
+        except (NoEffect, OSError) as error:
+            return isinstance(error, ReplyError) and error.code == "NoSuchBucket"
+        return False
 
     def _qualify(self, key: str) -> str:
         if ".." in key.split("/"):

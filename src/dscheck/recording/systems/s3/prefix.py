@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from time import monotonic, sleep
@@ -11,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.errors import DscheckError
 from dscheck.recording.systems.connecting import find_advice, strip_noise
 from dscheck.recording.systems.databases.schema import SchemaLeftError
+from dscheck.recording.systems.findings import ProtocolError
 from dscheck.recording.systems.s3.connection import Connection, ReplyError
 from dscheck.recording.systems.s3.settings import CREDENTIALS_ADVICE, Settings
 from dscheck.recording.systems.system import NoEffect
@@ -19,6 +21,8 @@ _REMOVAL_TIMEOUT_SECONDS: Final = 15.0
 """A removal that makes no progress is retried for this long."""
 _RETRY_SECONDS: Final = 0.2
 _REMOVAL_THREADS: Final = 8
+_MAX_EMPTY_PAGES: Final = 1_000
+"""A listing is given up after so many pages in a row without an object of the run."""
 _ADVICE: Final = {
     "NoSuchBucket": "name an existing bucket; dscheck creates none",
     "InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken": CREDENTIALS_ADVICE,
@@ -57,7 +61,7 @@ class Prefix:
         try:
             self._inspect()
             self._probe()
-        except (NoEffect, OSError) as error:
+        except (NoEffect, OSError, ProtocolError) as error:
             message = strip_noise(str(error))
             raise DscheckError(f"{self._label}: {message}; {_advise(message)}") from None
 
@@ -103,7 +107,7 @@ class Prefix:
                 try:
                     if not self._remove_batch():
                         return
-                except (NoEffect, OSError) as error:
+                except (NoEffect, OSError, ProtocolError) as error:
                     problem = strip_noise(str(error))
                 if len(self._removed) > removed_before:
                     deadline = monotonic() + _REMOVAL_TIMEOUT_SECONDS
@@ -118,9 +122,8 @@ class Prefix:
 
     def _remove_batch(self) -> bool:
         """Delete some objects, and return whether there were any."""
-        objects = self._list()
-        if not self._is_versioned:
-            objects |= set(map(_Object, self.written_keys)) - self._removed
+        written = set() if self._is_versioned else set(map(_Object, self.written_keys)) - self._removed
+        objects = written or self._list()
         # DeleteObjects would take fewer requests, but servers disagree on the checksum that it needs.
         with ThreadPoolExecutor(_REMOVAL_THREADS) as pool:
             list(pool.map(self._delete, objects))
@@ -129,19 +132,11 @@ class Prefix:
     def _list(self) -> set[_Object]:
         """Return the first page that has objects or versions of the run."""
         method = "list_object_versions" if self._is_versioned else "list_objects_v2"
-        position: dict[str, str] = {}
-        while True:
-            page = list_page(self._connection, method, self.text, **position)
-            entries = [*page.get("Contents", ()), *page.get("Versions", ()), *page.get("DeleteMarkers", ())]
+        for entries in list_pages(self._connection, method, self.text):
             # The server is under test, so it is not trusted to list only the prefix.
-            own = [entry for entry in entries if entry["Key"].startswith(self.text)]
-            if own or not page["IsTruncated"]:
+            if own := [entry for entry in entries if entry["Key"].startswith(self.text)]:
                 return {_Object(entry["Key"], entry.get("VersionId")) for entry in own}
-            markers = ("ContinuationToken", "KeyMarker", "VersionIdMarker")
-            next_position = {name: page[f"Next{name}"] for name in markers if page.get(f"Next{name}")}
-            if not next_position or next_position == position:
-                raise OSError("a truncated listing has no next page")
-            position = next_position
+        return set()
 
     def _delete(self, target: _Object) -> None:
         version = {"VersionId": target.version_id} if target.version_id else {}
@@ -157,9 +152,40 @@ class Prefix:
 def list_page(connection: Connection, method: str, prefix: str, **parameters: object) -> dict[str, Any]:
     """Return one page of a listing. Raises OSError for another document, which boto3 reads as empty."""
     page = connection.request(method, Prefix=prefix, **parameters)
-    if "IsTruncated" not in page:
+    if "IsTruncated" not in page or not all("Key" in entry for entry in _list_entries(page)):
         raise OSError("the reply is not a listing")
     return page
+
+
+def list_pages(
+    connection: Connection, method: str, prefix: str, **parameters: object
+) -> Iterator[list[dict[str, Any]]]:
+    """Yield the entries of each page of a listing. Raises ProtocolError if it cannot be continued."""
+    position: dict[str, str] = {}
+    keys: set[str] = set()
+    idle_positions: list[dict[str, str]] = []  # those since the last page with a new key below the prefix
+    while len(idle_positions) < _MAX_EMPTY_PAGES:
+        page = list_page(connection, method, prefix, **parameters, **position)
+        entries = _list_entries(page)
+        yield entries
+        if not page["IsTruncated"]:
+            return
+        new_keys = {entry["Key"] for entry in entries if entry["Key"].startswith(prefix)} - keys
+        keys |= new_keys
+        idle_positions = [] if new_keys else [*idle_positions, position]
+        markers = ("ContinuationToken", "KeyMarker", "VersionIdMarker")
+        position = {name: page[f"Next{name}"] for name in markers if page.get(f"Next{name}")}
+        if not position:
+            raise ProtocolError(
+                f"a page of the listing of {prefix} is truncated, but has no continuation token"
+            )
+        if position in idle_positions:
+            raise ProtocolError(f"the listing of {prefix} never ends: its continuation tokens form a loop")
+    raise OSError(f"the listing has {_MAX_EMPTY_PAGES:,} pages in a row without a new object")
+
+
+def _list_entries(page: dict[str, Any]) -> list[dict[str, Any]]:
+    return [*page.get("Contents", ()), *page.get("Versions", ()), *page.get("DeleteMarkers", ())]
 
 
 def _advise(message: str) -> str:
