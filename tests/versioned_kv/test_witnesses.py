@@ -105,6 +105,17 @@ def test_lines_and_wording(calls: Any, lines: list[int], wording: str, tmp_path:
     assert not any("concurrent" in detail for detail in witness.details)
 
 
+def test_an_early_expiry_cites_the_renewal(tmp_path: Path) -> None:
+    path = _write(
+        tmp_path,
+        ("grant", {"lease": 1, "ttl": 5}, True),
+        ("put", {**A, "value": 1, "lease": 1}, {"revision": 1}),
+        ("renew", {"lease": 1}, True),
+        ("watch", {**A, "from": 2}, [{**A, "value": None, "version": 2}], {"return": 10**9}),
+    )
+    assert "lease 1 cannot have expired: its ttl is 5 s, and the renew (line 3)" in str(verify(path))
+
+
 def test_a_replaced_tag_cites_both_writes(tmp_path: Path) -> None:
     read = ("get", A, {"version": "x"})
     path = _write(tmp_path, _put(1), read, _put(2), read)

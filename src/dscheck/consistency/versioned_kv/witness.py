@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -22,6 +22,12 @@ _MAX_VALUE_CHARS: Final = 40
 
 class _Explanation(NamedTuple):
     anomaly: str
+    sentence: str
+
+
+class _Renewal(NamedTuple):
+    rows: tuple[int, int]
+    """The put that attached a key to a lease, and the latest grant or renewal of that lease."""
     sentence: str
 
 
@@ -43,7 +49,11 @@ def build_anomaly(
         writes = (row for row in concurrent if key is not None and _may_write(history.operation(row), key))
         rows.update(islice((row for row in writes if row not in rows), _MAX_CONCURRENT_WRITES))
         details.append("no other order of the concurrent calls fits either; calls not listed may matter too")
-    if expiry_rule and (first.field == "exists" or any(is_expiry for _, is_expiry in origins)):
+    renewal = _find_unexpired_renewal(history, first, key) if expiry_rule else None
+    if renewal:
+        rows.update(renewal.rows)
+        details.append(renewal.sentence)
+    if expiry_rule and (renewal or first.field == "exists" or any(is_expiry for _, is_expiry in origins)):
         details.append(
             f"{expiry_rule}; {format_option('model', 'versioned-kv:tolerance=SECONDS')} changes that"
         )
@@ -59,6 +69,39 @@ def build_anomaly(
             details=tuple(details),
         ),
     )
+
+
+def _find_unexpired_renewal(history: History, conflict: StoreConflict, key: object) -> _Renewal | None:
+    """Explain why a revision that no write made is not the expiry of the key's lease either."""
+    if conflict.kind != "MissingRevision" or key is None or not conflict.subject:
+        return None
+    subject = conflict.subject[0]
+    assert history.invoke_time is not None
+    assert history.return_time is not None
+    is_earlier = (history.outcome == OK) & (history.returned < history.returned[subject])
+
+    def list_latest_first(*functions: str) -> Iterator[Operation]:
+        return map(history.operation, np.flatnonzero(is_earlier & history.calls(*functions))[::-1].tolist())
+
+    put = next((call for call in list_latest_first("put") if _may_write(call, key)), None)
+    if put is None or (lease := _get_field(put.argument, "lease")) is None:
+        return None
+    calls = [one for one in list_latest_first("grant", "renew") if _get_field(one.argument, "lease") == lease]
+    ttl = next(filter(None, (_get_field(call.argument, "ttl") for call in calls)), None)
+    if ttl is None or history.outcome[subject] != OK:
+        return None
+    seconds = (history.return_time[subject] - history.invoke_time[calls[0].row]) / 1e9
+    if seconds >= ttl or False in (calls[0].result, _get_field(calls[0].result, "succeeded")):
+        return None
+    return _Renewal(
+        (put.row, calls[0].row),
+        f"the key's lease {lease} cannot have expired: its ttl is {ttl:g} s, and the {calls[0].function} "
+        f"({format_location(history, calls[0].row)}) began only {seconds:.3g} s earlier",
+    )
+
+
+def _get_field(value: Any, name: str) -> Any:
+    return value.get(name) if isinstance(value, Mapping) else None
 
 
 def _find_concurrent_calls(history: History, rows: set[int]) -> list[int]:

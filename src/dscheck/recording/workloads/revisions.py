@@ -2,23 +2,34 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
+from time import monotonic
 from typing import Any, ClassVar, Final
 
+from dscheck.recording.systems.findings import GRACE_SECONDS, ProtocolError
 from dscheck.recording.systems.key_value.etcd import EtcdSession
 from dscheck.recording.systems.key_value.etcd_gateway import GatewayError, GatewayStream
-from dscheck.recording.systems.key_value.etcd_store import EtcdStore, Fields
+from dscheck.recording.systems.key_value.etcd_store import EtcdStore, Fields, ForeignCompaction, LeaseUnknown
 from dscheck.recording.systems.system import System
 from dscheck.recording.workloads.workload import Client, Workload
 
 _ALL_KEYS: Final = {"prefix": ""}
+_END_OF_KEYS: Final = "~"
+_PROBE_KEY: Final = "k0"
 _FULL_WATCHERS: Final = 3
 """So many clients watch all keys, which shows what became of timed-out writes. The others watch one key."""
 _RESUME_PROBABILITY: Final = 0.01
 """The chance that a client reconnects after a step, and so resumes its watch."""
+_CATCH_UP_PROBABILITY: Final = 0.2
+"""The chance that a client waits for its watch after a step."""
+_WAIT_SECONDS: Final = 0.5
+_TRANSIENT_CAUSE: Final = re.compile("auth|permission denied|user name|no leader|Unavailable|is closing")
+"""The reasons for which a correct server or proxy cancels a watch, besides a compaction."""
 _KEPT_REVISIONS: Final = 200
 """A compaction leaves so many revisions readable."""
 _TTL_SECONDS: Final = 2
+_RENEWAL_SECONDS: Final = _TTL_SECONDS / 6
 _EARLY_SECONDS: Final = 0.1
 _LATE_SECONDS: Final = 5
 
@@ -45,17 +56,13 @@ class Revisions(Workload):
 
     def finish(self, client: Client) -> None:
         """List all keys, and require a watch to deliver the newest of them."""
-        store = _open_store(client)
-        if entries := _record(client, store, "range", _ALL_KEYS)["entries"]:
-            newest = max(entry["version"] for entry in entries)
-            watcher = _Watcher(client, store, _ALL_KEYS, newest)
-            while watcher.next_revision <= newest:
-                watcher.receive()
+        if entries := _read_range(client, _open_store(client), _ALL_KEYS):
+            _Watcher(client, _ALL_KEYS, max(entry["version"] for entry in entries)).catch_up()
 
 
-def _open_store(client: Client) -> EtcdStore:
+def _open_store(client: Client, *, is_linearizable: bool = False) -> EtcdStore:
     assert isinstance(client.session, EtcdSession)
-    return EtcdStore(client.session)
+    return EtcdStore(client.session, is_linearizable=is_linearizable)
 
 
 def _record(client: Client, store: EtcdStore, function: str, argument: Fields) -> Fields:
@@ -65,6 +72,25 @@ def _record(client: Client, store: EtcdStore, function: str, argument: Fields) -
     return result
 
 
+def _read_range(client: Client, store: EtcdStore, argument: Fields) -> list[Fields]:
+    """Record each page of a range, and return the entries of all. The limit doubles with each page.
+
+    Later pages are read at the revision of the first. If that is compacted meanwhile, they are missing.
+    """
+    entries: list[Fields] = []
+    while True:
+        page = _record(client, store, "range", argument)
+        entries += page.get("entries", ())
+        if not page.get("more") or "key" in argument:
+            return entries
+        argument = {
+            "start": entries[-1]["key"] + "\0",
+            "end": argument.get("end", _END_OF_KEYS),
+            "limit": 2 * argument.get("limit", 0),
+            "at": argument.get("at", page["revision"]),
+        }
+
+
 class _Actor:
     """The choices of one client. `weights` has the frequency of each key."""
 
@@ -72,12 +98,16 @@ class _Actor:
         self._client, self._random, self._store = client, client.random, _open_store(client)
         self._keys, self._weights = [f"k{number}" for number in range(len(weights))], weights
         self._lease: int | None = None
-        self._first_revision = self._revision = _record(client, self._store, "range", _ALL_KEYS)["revision"]
+        self._kept_lease: int | None = None
+        self._renewal_time = 0.0
+        first_read = _record(client, self._store, "get", {"key": _PROBE_KEY})
+        self._first_revision = self._revision = first_read["revision"]
         watches_all = self._store.session.client_number <= _FULL_WATCHERS
         selection = _ALL_KEYS if watches_all else {"key": self._choose_key()}
-        self._watcher = _Watcher(client, self._store, selection, self._revision + 1)
+        self._watcher = _Watcher(client, selection, self._revision + 1)
 
     def act(self) -> None:
+        self._keep_lease()
         actions: dict[Callable[[], object], int] = {
             self._read: 30,
             self._put: 20,
@@ -90,7 +120,10 @@ class _Actor:
         [action] = self._random.choices(list(actions), list(actions.values()))
         action()
         self._watcher.poll()
-        if self._random.random() < _RESUME_PROBABILITY:
+        choice = self._random.random()
+        if choice < _CATCH_UP_PROBABILITY:
+            self._watcher.catch_up()
+        if choice < _RESUME_PROBABILITY:
             self._client.session.close()
 
     def _call(self, function: str, **argument: Any) -> Fields:
@@ -118,7 +151,7 @@ class _Actor:
             self._call("get", key=self._choose_key(), **options)
         else:
             selection = _ALL_KEYS if random.random() < 0.3 else self._choose_range()
-            self._call("range", **selection, limit=random.randrange(5), **options)
+            _read_range(self._client, self._store, {**selection, "limit": random.randrange(5), **options})
 
     def _put(self, **options: int) -> Fields:
         return self._call("put", key=self._choose_key(), value=self._new_value(), **options)
@@ -144,15 +177,31 @@ class _Actor:
     def _compact(self) -> None:
         self._call("compact", at=max(self._first_revision, self._revision - _KEPT_REVISIONS))
 
+    def _take_lease(self) -> int:
+        lease = self._client.next()
+        self._call("grant", lease=lease, ttl=_TTL_SECONDS)
+        # Nothing else writes this key, so its deletion shows when the lease ended.
+        self._call("put", key=f"lease{lease}", value=self._new_value(), lease=lease)
+        return lease
+
+    def _keep_lease(self) -> None:
+        """Renew one lease regularly, also after errors and elections, as the holder of a lock does."""
+        if self._kept_lease is None:
+            self._kept_lease = self._take_lease()
+        elif monotonic() > self._renewal_time:
+            self._renewal_time = monotonic() + _RENEWAL_SECONDS
+            try:
+                self._call("renew", lease=self._kept_lease)
+            except LeaseUnknown:
+                self._call("get", key=f"lease{self._kept_lease}")  # it shows whether the lease has ended
+                self._kept_lease = None
+
     def _use_lease(self) -> None:
         """Take a lease, or use the client's own. After an error, it is left to expire."""
         lease, self._lease = self._lease, None
         [action] = self._random.choices(["renew", "attach", "revoke", "abandon"], [5, 2, 2, 1])
         if lease is None or action == "abandon":
-            lease = self._client.next()
-            self._call("grant", lease=lease, ttl=_TTL_SECONDS)
-            # Nothing else writes this key, so its deletion shows when the lease ended.
-            self._call("put", key=f"lease{lease}", value=self._new_value(), lease=lease)
+            lease = self._take_lease()
         elif action == "renew":
             self._call("renew", lease=lease)
         elif action == "attach":
@@ -170,34 +219,84 @@ class _Watcher:
     An indeterminate call closes the session, so all responses of a stream belong to one process.
     """
 
-    def __init__(self, client: Client, store: EtcdStore, selection: Fields, first_revision: int) -> None:
-        self._client, self._store, self._selection = client, store, selection
+    def __init__(self, client: Client, selection: Fields, first_revision: int) -> None:
+        self._client, self._selection = client, selection
+        self._store = _open_store(client, is_linearizable=True)
         self._argument: Fields = {}
-        self.next_revision = first_revision
+        self._next_revision = first_revision
 
     def poll(self) -> None:
         """Record the responses that have arrived."""
         for _ in range(self._connect().count_replies()):
             if self._store.session.watch_stream is not None:
-                self.receive()
+                self._receive()
 
-    def receive(self) -> None:
-        """Wait for one response, and record its events."""
-        reply = self._connect().receive()
+    def catch_up(self) -> None:
+        """Wait for the events of the selected keys that exist. Raises ProtocolError if the watch is silent.
+
+        A watch may lag while its node does. So silence counts only while the node serves linearizable reads.
+        """
+        entries = _read_range(self._client, self._store, self._selection)
+        newest = max((entry["version"] for entry in entries), default=0)
+        silent_seconds = 0.0
+        while (position := self._next_revision) <= newest:
+            waited_seconds = self._receive()
+            if self._next_revision > position:
+                silent_seconds = 0.0
+                continue
+            _record(self._client, self._store, "get", {"key": _PROBE_KEY})
+            silent_seconds += waited_seconds
+            if silent_seconds > GRACE_SECONDS:
+                raise ProtocolError(
+                    f"a watch fell silent before revision {position}: for {GRACE_SECONDS:g} s it did not "
+                    f"deliver the put at revision {newest}, while its node served reads"
+                )
+
+    def _receive(self) -> float:
+        """Wait briefly for one response, and record its events. Return the seconds that it waited."""
+        stream, start_time = self._connect(), monotonic()
+        reply = stream.receive(_WAIT_SECONDS) or {}
+        waited_seconds = min(monotonic() - start_time, _WAIT_SECONDS)  # this process may have been stopped
         if events := [self._store.decode_event(event) for event in reply.get("events", ())]:
             with self._client.call("watch", self._argument) as call:
                 call.result = {"events": events}
-            self.next_revision = events[-1]["version"] + 1
+            self._next_revision = events[-1]["version"] + 1
         if oldest := int(reply.get("compact_revision", 0)):
-            self.next_revision = oldest
             self._store.session.close()
+            self._require_compaction(oldest)
+            self._next_revision = oldest
         elif reply.get("canceled"):
-            raise GatewayError(f"etcd cancelled the watch: {reply.get('cancel_reason')}")
+            reason = reply.get("cancel_reason", "")
+            if _TRANSIENT_CAUSE.search(reason):
+                raise GatewayError(f"etcd cancelled the watch: {reason}")
+            raise ProtocolError(
+                f"a watch was cancelled without cause before revision {self._next_revision}"
+                + (f": {reason!r}" if reason else "")
+            )
+        return waited_seconds
+
+    def _require_compaction(self, oldest: int) -> None:
+        """Raise ProtocolError unless a read confirms that the watch needs a compacted revision.
+
+        The read is recorded, so the checker finds out whether any client asked for that compaction.
+        """
+        claim = f"a watch was cancelled because the revisions before {oldest} are compacted"
+        if oldest <= self._next_revision:
+            raise ProtocolError(f"{claim}, but it needs only those from {self._next_revision} on")
+        try:
+            error = _record(self._client, self._store, "get", {"key": _PROBE_KEY, "at": oldest - 1}).get(
+                "error"
+            )
+        except ForeignCompaction:
+            return
+        if error != "compacted":
+            state = "does not exist yet" if error else "can still be read"
+            raise ProtocolError(f"{claim}, but revision {oldest - 1} {state}")
 
     def _connect(self) -> GatewayStream:
         if (stream := self._store.session.watch_stream) is not None:
             return stream
         # Silence is no operation. Counting it as a failure keeps a run without any event from holding.
         self._client.progress.attempts.record_failure(["watch"], "no event was received")
-        self._argument = {**self._selection, "from": self.next_revision, "stream": self._client.next()}
+        self._argument = {**self._selection, "from": self._next_revision, "stream": self._client.next()}
         return self._store.open_watch(self._argument)

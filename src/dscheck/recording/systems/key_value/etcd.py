@@ -14,6 +14,7 @@ from dscheck.recording.systems.key_value.etcd_gateway import (
     GatewayConnection,
     GatewayError,
     GatewayStream,
+    check_page,
     decode,
     encode,
     select_prefix,
@@ -214,10 +215,17 @@ class EtcdSession(Session):
         return [int(decode(pair["key"]).removeprefix(prefix)) for pair in pairs]
 
     def _read_range(self, keys: dict[str, str]) -> list[dict[str, str]]:
-        """Return the matching key-value pairs, using the run's read mode."""
-        reply = self.run("kv/range", {**keys, "serializable": self.is_serializable})
-        pairs: list[dict[str, str]] = reply.get("kvs", [])
-        return pairs
+        """Return the matching key-value pairs from all pages of one revision, using the run's read mode."""
+        request: dict[str, Any] = {**keys, "serializable": self.is_serializable}
+        pairs: list[dict[str, str]] = []
+        while True:
+            reply = self.run("kv/range", request)
+            check_page(request, reply)
+            pairs += reply.get("kvs", ())
+            if not reply.get("more") or "range_end" not in request:
+                return pairs
+            request["key"] = encode(decode(pairs[-1]["key"]) + "\0")
+            request.setdefault("revision", reply["header"]["revision"])
 
     def _encode_pair(self, key: object, value: object) -> dict[str, str]:
         return {"key": encode(f"{self.key_prefix}{key}"), "value": encode(value)}

@@ -11,6 +11,8 @@ from queue import Empty, SimpleQueue
 from threading import Thread
 from typing import Any
 
+from dscheck.recording.systems.findings import ProtocolError, require_ascending
+
 
 class GatewayError(OSError):
     """An error reply. The request may still take effect, as after a timeout in the server."""
@@ -51,7 +53,7 @@ class GatewayStream:
     """The replies to one request. A thread reads them, because `http.client` cannot poll."""
 
     def __init__(self, connection: socket.socket, response: HTTPResponse) -> None:
-        self._socket, self._timeout = connection, connection.gettimeout()
+        self._socket = connection
         self._lines = SimpleQueue[bytes]()
         connection.settimeout(None)
         self._reader = Thread(target=self._read, args=[response], daemon=True)
@@ -67,12 +69,12 @@ class GatewayStream:
         """Return how often `receive` can be called without waiting."""
         return self._lines.qsize()
 
-    def receive(self) -> dict[str, Any]:
-        """Return the next reply. Raises OSError or ValueError."""
+    def receive(self, seconds: float) -> dict[str, Any] | None:
+        """Return the next reply, or None if there is none in time. Raises OSError or ValueError."""
         try:
-            line = self._lines.get(timeout=self._timeout)
+            line = self._lines.get(timeout=seconds)
         except Empty:
-            raise TimeoutError("timed out") from None
+            return None
         if not line:
             raise ConnectionError("the stream has ended")
         return unwrap(json.loads(line))
@@ -89,6 +91,17 @@ def unwrap(message: dict[str, Any]) -> dict[str, Any]:
     if "result" not in message:
         raise GatewayError(f"etcd returned {json.dumps(message)}")
     return dict(message["result"])
+
+
+def check_page(request: dict[str, Any], reply: dict[str, Any]) -> None:
+    """Raise ProtocolError unless the reply to a range is in order, and can be continued."""
+    keys, start = [decode(pair["key"]) for pair in reply.get("kvs", ())], decode(request["key"])
+    listing = f"the range from {start!r}"
+    require_ascending(keys, listing)
+    if keys and keys[0] < start:
+        raise ProtocolError(f"{listing} returns the lesser key {keys[0]!r}")
+    if reply.get("more") and not keys:
+        raise ProtocolError(f"{listing} returns no key, but says that there are more")
 
 
 def encode(value: object) -> str:

@@ -11,6 +11,7 @@ from dscheck.recording.systems.key_value.etcd import EtcdSession
 from dscheck.recording.systems.key_value.etcd_gateway import (
     GatewayError,
     GatewayStream,
+    check_page,
     decode,
     encode,
     select_prefix,
@@ -27,18 +28,24 @@ _TARGETS: Final = {"version": "MOD", "created": "CREATE", "writes": "VERSION"}
 _RELATIONS: Final = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
 
 
+class LeaseUnknown(NoEffect):
+    """A refused renewal. It is no result, because the leader may only not have applied the grant yet."""
+
+
+class ForeignCompaction(NoEffect):
+    """A read of a compacted revision. It is no result, because the history lacks the compaction."""
+
+
 class EtcdStore:
     """The functions of `versioned-kv` on one session. The key of a call is a field of its argument."""
 
-    def __init__(self, session: EtcdSession) -> None:
+    def __init__(self, session: EtcdSession, *, is_linearizable: bool = False) -> None:
+        """Reads use the run's read mode, unless `is_linearizable`."""
         self.session = session
+        self._is_serializable = session.is_serializable and not is_linearizable
         self.is_shared = bool(session.key_prefix)
         """Whether it is a user's cluster, which others may write and compact."""
         self._prefix = f"{session.key_prefix}revisions/"
-        self._term = 0
-        """The Raft term of the latest reply."""
-        self._grant_terms: dict[int, int] = {}
-        """For each lease, the term before it was granted."""
 
     def call(self, function: str, argument: Fields) -> Fields:
         """Return the result, which may be a refusal. Raises NoEffect or one of the session's errors."""
@@ -52,13 +59,12 @@ class EtcdStore:
             if "has been compacted" not in str(error):
                 raise
             if self.is_shared:
-                raise NoEffect("another client has compacted that revision") from error
+                raise ForeignCompaction("another client has compacted that revision") from error
             return {"error": "compacted"}
 
     def _send(self, function: str, argument: Fields) -> Fields:
         match function:
             case "grant":
-                self._grant_terms[argument["lease"]] = self._term
                 request = {"ID": self._encode_lease(argument), "TTL": argument["ttl"]}
                 return {"ttl": int(self.session.request("lease/grant", request)["TTL"])}
             case "renew":
@@ -71,22 +77,21 @@ class EtcdStore:
                 self.session.run("kv/compaction", {"revision": argument["at"]})
                 return {}  # the reply's revision is read separately, and may be stale
         path = "kv/" + _REQUESTS[function].replace("_", "")
-        reply = self.session.run(path, self._encode(function, argument))
-        self._term = int(reply["header"]["raft_term"])
+        request = self._encode(function, argument)
+        reply = self.session.run(path, request)
+        if function == "range":
+            check_page(request, reply)
         return {**self._decode(function, argument, reply), "revision": int(reply["header"]["revision"])}
 
     def _renew(self, argument: Fields) -> None:
-        """Renew a lease, and return only if that is binding.
+        """Renew a lease. Raises LeaseUnknown if that is refused.
 
-        A keep-alive does not go through Raft. A leader may refuse it because it has not applied the grant
-        yet, and other leaders never learn of it. So a linearizable read must show that there were no others.
+        A keep-alive does not go through Raft, so other leaders never learn of it. It binds them all the same,
+        because a new leader extends every lease.
         """
         reply = unwrap(self.session.request("lease/keepalive", {"ID": self._encode_lease(argument)}))
         if int(reply.get("TTL", 0)) <= 0:
-            raise NoEffect("the leader does not know the lease")
-        header = self.session.run("kv/range", {"key": encode(self._prefix)})["header"]
-        if int(header["raft_term"]) != self._grant_terms[argument["lease"]]:
-            raise GatewayError("the leader has changed since the lease was granted")
+            raise LeaseUnknown("the leader does not know the lease")
 
     def open_watch(self, argument: Fields) -> GatewayStream:
         request = {**self._select(argument), "start_revision": argument["from"], "prev_kv": True}
@@ -116,7 +121,7 @@ class EtcdStore:
         if function == "delete":
             return {**request, "prev_kv": True}
         options = {"limit": argument.get("limit", 0), "revision": argument.get("at", 0)}
-        return {**request, **options, "serializable": self.session.is_serializable}
+        return {**request, **options, "serializable": self._is_serializable}
 
     def _encode_step(self, step: Fields) -> Fields:
         return {f"request_{_REQUESTS[step['f']]}": self._encode(step["f"], step)}
