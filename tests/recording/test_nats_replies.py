@@ -40,6 +40,7 @@ def scripted(*replies: object, is_direct: bool = False) -> Iterator[NatsSession]
 
     def serve() -> None:
         with suppress(OSError), listener.accept()[0] as connection, connection.makefile("rb") as lines:
+            listener.close()  # after an error, the session connects again to look for its stream
             connection.sendall(b"INFO {}\r\n")
             subscriptions = (line.decode().split()[1:] for line in lines if line.startswith(b"SUB "))
             for (inbox, number), reply in zip(subscriptions, replies, strict=False):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from time import monotonic_ns
 from typing import ClassVar, Final
 
+from dscheck.recording.systems.databases.sql import explain_missing_row, read_row
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Workload
 
@@ -34,9 +35,7 @@ class Bank(Workload):
         transfer = {"from": str(source), "to": str(target), "amount": amount}
         with client.call("transfer", transfer):
             for account, change in ((source, -amount), (target, amount)):
-                [[balance]] = client.session.run_qualified(
-                    "SELECT balance FROM @.accounts WHERE id = ?", account
-                )
+                [balance] = read_row(client.session, "accounts", "balance", account)
                 if balance + change < 0:
                     raise NoEffect("insufficient funds")
                 client.session.run_qualified(
@@ -50,6 +49,8 @@ class Bank(Workload):
 def _read_balances(client: Client) -> None:
     with client.call("read") as call:
         rows = client.session.run_qualified("SELECT id, balance FROM @.accounts")
+        if missing := set(range(_ACCOUNT_COUNT)) - {account for account, _ in rows}:
+            raise explain_missing_row(client.session, "accounts", min(missing))
         call.result = {str(account): balance for account, balance in rows}
 
 
@@ -126,9 +127,7 @@ class RateLimiter(Workload):
     def _request_token(self, client: Client, key: int) -> None:
         now = monotonic_ns() // _TICK_NS * _TICK_NS
         with client.call("allow", now, key=key) as call:
-            [[tokens, latest]] = client.session.run_qualified(
-                "SELECT tokens, moment FROM @.buckets WHERE id = ?", key
-            )
+            tokens, latest = read_row(client.session, "buckets", "tokens, moment", key)
             now = max(now, latest)
             tokens = min(tokens + (now - latest) * _TOKENS_PER_SECOND, _CAPACITY * _UNITS_PER_TOKEN)
             call.result = tokens >= _UNITS_PER_TOKEN

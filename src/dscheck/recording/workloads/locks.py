@@ -6,6 +6,7 @@ from contextlib import suppress
 from time import monotonic, sleep
 from typing import ClassVar, Final
 
+from dscheck.recording.systems.databases.sql import read_row
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.system import NoEffect
 from dscheck.recording.workloads.workload import Client, Workload, summarize_error
@@ -40,7 +41,7 @@ class Lock(Workload):
     def _try_acquire(self, client: Client, key: int) -> int:
         """Return the fencing token, or False if the lock is held."""
         with client.call("acquire", key=key) as call:
-            [[last_token]] = client.session.run_qualified("SELECT token FROM @.locks WHERE id = ?", key)
+            [last_token] = read_row(client.session, "locks", "token", key)
             is_acquired = self._compare_and_set(client, key, (_FREE, last_token), (_HELD, last_token + 1))
             call.result = last_token + 1 if is_acquired else False
         result: int = call.result
@@ -48,10 +49,10 @@ class Lock(Workload):
 
     def _compare_and_set(self, client: Client, key: int, old: tuple[int, int], new: tuple[int, int]) -> bool:
         """Replace a lock's (held, token) pair if it equals `old`, and return whether it did."""
-        [current] = client.session.run_qualified("SELECT held, token FROM @.locks WHERE id = ?", key)
+        current = read_row(client.session, "locks", "held, token", key)
         if current == old:
             client.session.run_qualified("UPDATE @.locks SET held = ?, token = ? WHERE id = ?", *new, key)
-        return bool(current == old)
+        return current == old
 
 
 _LEASE_SECONDS: Final = 10.0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from dscheck.recording.systems.findings import ProtocolError
 from dscheck.recording.systems.system import NoEffect, Session
 from dscheck.recording.workloads.workload import Client, Workload
 
@@ -95,8 +96,11 @@ class Log(Workload):
         if client.memory.pop("has new process", False):
             client.memory.clear()  # the polls of one process must cover the whole log
         try:
+            offsets = set()
             while self._poll(client):
-                pass
+                if (last := client.memory["offset"]) in offsets:
+                    raise ProtocolError(f"the log never ends: its polls return to offset {last}")
+                offsets.add(last)
         except client.session.errors:
             client.memory["has new process"] = True
             raise

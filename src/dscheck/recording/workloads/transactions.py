@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from dscheck.histories.capture.recorder import Transaction
+from dscheck.recording.systems.databases.sql import explain_missing_row, has_updated_row, read_row
 from dscheck.recording.workloads.workload import Client, Workload
 
 _KEYS_PER_TRANSACTION: Final = 16
@@ -103,6 +104,8 @@ class Append(Workload):
                     client.session.run_qualified(
                         "UPDATE @.lists SET items = items || ? WHERE id = ?", f" {item}", key
                     )
+                    if not has_updated_row(client.session, "lists", key):
+                        raise explain_missing_row(client.session, "lists", key)
 
     def finish(self, client: Client) -> None:
         """Read every list."""
@@ -113,7 +116,7 @@ class Append(Workload):
 
 
 def _read_list(client: Client, key: int) -> list[int]:
-    [[items]] = client.session.run_qualified("SELECT items FROM @.lists WHERE id = ?", key)
+    [items] = read_row(client.session, "lists", "items", key)
     return [int(item) for item in items.split()]
 
 

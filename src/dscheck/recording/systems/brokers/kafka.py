@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.processes import Server, build_java_command, find_free_port, run_setup_command
+from dscheck.recording.systems.findings import LostDataError
 from dscheck.recording.systems.programs import require_supported
 from dscheck.recording.systems.server_settings import SettingRules, format_properties
 from dscheck.recording.systems.system import NoEffect, Session, System, open_connection
@@ -21,6 +22,7 @@ _FETCH_BYTES: Final = 2048
 """About thirty records."""
 _ACK_TIMEOUT_MS: Final = 1000
 """The leader's time limit for acknowledgements from its replicas."""
+_OFFSET_OUT_OF_RANGE: Final = 1
 _SETTINGS: Final = {
     "process.roles": "broker,controller",
     "controller.listener.names": "CONTROLLER",
@@ -191,6 +193,11 @@ class KafkaSession(Session):
             "consumer.FetchRequest", *options, [(_TOPIC, [(0, after, _FETCH_BYTES)])]
         ).responses
         [response] = topic.partitions
+        if response.error_code == _OFFSET_OUT_OF_RANGE and not after:
+            raise LostDataError(f"the first records of the topic {_TOPIC} are gone: offset 0 is out of range")
         self._raise_on_error(response)
         batches = self._kafka.record.MemoryRecords(response.records)
-        return [(record.offset + 1, int(record.value)) for batch in batches for record in batch]
+        records = [(record.offset + 1, int(record.value)) for batch in batches for record in batch]
+        if not records and response.high_watermark > after:  # as when a quota throttles the client
+            raise NoEffect("the fetch is empty, but the log has more records")
+        return records

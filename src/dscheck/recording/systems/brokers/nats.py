@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from secrets import token_hex
 from typing import Any, ClassVar, Final
@@ -13,6 +15,7 @@ from typing import Any, ClassVar, Final
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.findings import require_present
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.server_settings import SettingRules
@@ -31,6 +34,8 @@ _INVALID: Final = re.compile(
 _UNQUOTED: Final = re.compile("true|false|-?[0-9]+([KMGT]B?)?")
 """The values of the configuration file that are not strings. "2M" is a size, and "2m" a duration."""
 _NOT_FOUND: Final = 10037
+_NO_STREAM, _NO_CONSUMER = 10059, 10014
+_NO_RESPONDERS: Final = "the stream has no leader"
 _WRONG_SEQUENCE: Final = (10071, 10164)
 """The error codes of a rejected conditional write; the second if another write is still being replicated."""
 
@@ -191,7 +196,7 @@ class NatsSession(SocketSession, Consumer):
         status = payload[:header_size].partition(b"\r\n")[0].removeprefix(b"NATS/1.0").strip().decode()
         if status.startswith("503"):  # no responders
             self.close()
-            raise NoEffect("the stream has no leader")
+            raise NoEffect(_NO_RESPONDERS)
         if status and not status.startswith("404"):  # only 404 means that there is no message
             raise ValueError(f"NATS returned status {status}")
         return json.loads(payload[header_size:] or b"null")
@@ -208,6 +213,26 @@ class NatsSession(SocketSession, Consumer):
         if not isinstance(reply, dict) or "error" in reply or not reply.keys() >= set(fields):
             raise ValueError(f"NATS returned {reply} for {action}")
         return reply
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Raises LostDataError if the block fails because the stream is gone."""
+        try:
+            with super().transaction():
+                yield
+        except (NoEffect, ValueError) as error:
+            if str(error) == _NO_RESPONDERS or f"'err_code': {_NO_STREAM}" in str(error):
+                is_missing = partial(self._is_missing, f"STREAM.INFO.{_STREAM}")
+                require_present(is_missing, f"the stream {_STREAM}")
+            raise
+
+    def _is_missing(self, action: str) -> bool:
+        """Return whether a JetStream request finds no such stream or consumer."""
+        self.close()  # a connection cannot be read after a timeout
+        with closing(self), suppress(NoEffect, *self.errors):
+            reply = self.run(f"$JS.API.{action}") or {}
+            return reply.get("error", {}).get("err_code") in (_NO_STREAM, _NO_CONSUMER)
+        return False
 
     def _get_message(self, is_direct: bool, **query: object) -> tuple[int | None, int]:
         """Return a message's value and sequence number, from any replica if `is_direct`, else the leader."""
@@ -255,8 +280,8 @@ class NatsSession(SocketSession, Consumer):
             page, new_total = self._read_page(len(subjects))
             if new_total != total:
                 raise NoEffect("the set changed between two pages of the reply")
-            if not page - subjects:
-                raise ValueError(f"NATS lists only {len(subjects):,} of {total:,} elements")
+            if not page or page & subjects:
+                raise ValueError(f"NATS lists only {len(subjects):,} of {total:,} elements, or some twice")
             subjects |= page
         return [int(subject.removeprefix("element.")) for subject in sorted(subjects)]
 
@@ -276,6 +301,16 @@ class NatsSession(SocketSession, Consumer):
         self._publish(f"job.{job}", job)
 
     def receive(self) -> tuple[int, str] | None:
+        """Raises LostDataError if the consumer is gone, which may show only as a lack of replies."""
+        try:
+            return self._request_job()
+        except (NoEffect, *self.errors) as error:
+            if str(error) == _NO_RESPONDERS or not isinstance(error, NoEffect):
+                is_missing = partial(self._is_missing, f"CONSUMER.INFO.{_STREAM}.{_WORKERS}")
+                require_present(is_missing, f"the consumer {_WORKERS}")
+            raise
+
+    def _request_job(self) -> tuple[int, str] | None:
         request = {"batch": 1, "no_wait": True}
         job = self.run(f"$JS.API.CONSUMER.MSG.NEXT.{_STREAM}.{_WORKERS}", request)
         if job is not None:

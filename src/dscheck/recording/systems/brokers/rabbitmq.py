@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final
 
 from dscheck.recording.processes import Server, find_free_port, find_program
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.findings import require_present
 from dscheck.recording.systems.programs import Program
 from dscheck.recording.systems.server_settings import SettingRules
 from dscheck.recording.systems.system import REQUEST_TIMEOUT_SECONDS, NoEffect, System
@@ -201,13 +202,26 @@ class RabbitSession(Consumer):
         self.run("basic_publish", message, routing_key=_QUEUE, mandatory=True)
 
     def receive(self) -> tuple[int, int] | None:
-        message = self.run("basic_get", _QUEUE)
+        try:
+            message = self.run("basic_get", _QUEUE)
+        except self._system.module.exceptions.NotFound:
+            require_present(self._lacks_queue, f"the queue {_QUEUE}")
+            raise
         self._system.consumers.add(self)
         if message is not None:
             return int(message.body), message.delivery_tag
         if len(self._system.consumers) > 1 or self._system.has_jobs():
             raise NoEffect("all remaining jobs are held by other clients")
         return None
+
+    def _lacks_queue(self) -> bool:
+        """A queue whose node is down is not found either, but with another message."""
+        self.close()
+        try:
+            self.run("queue_declare", _QUEUE, passive=True)
+        except (NoEffect, *self.errors) as error:
+            return f"no queue '{_QUEUE}'" in str(error)
+        return False
 
     def acknowledge(self, delivery: int) -> None:
         self.run("basic_ack", delivery)

@@ -117,9 +117,8 @@ class ReplicaSession(SqlSession):
             super().close()
             self._swap_nodes()
 
-    def fill(self, table: str, values: str, keys: range) -> None:
-        """Insert rows and make them durable on every replica, because the history does not record them."""
-        super().fill(table, values, keys)
+    def _wait_for_replication(self, table: str) -> None:
+        """Also make the rows durable on every replica, because the history does not record them."""
         self.run("CHECKPOINT")
         [[lsn]] = self.run("SELECT pg_current_wal_flush_lsn()")
         self.database.servers[0].wait_until(

@@ -7,23 +7,35 @@ from abc import abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from copy import copy
+from functools import cached_property
+from time import monotonic
 from typing import Any, ClassVar, Final, Self
 
 from dscheck._compat import aliases
 from dscheck.common.errors import DscheckError
 from dscheck.common.redaction import redact
 from dscheck.recording.systems.connecting import find_advice, strip_noise
+from dscheck.recording.systems.databases.inventory import Inventory
 from dscheck.recording.systems.databases.schema import Schema
 from dscheck.recording.systems.databases.statements import (
     POSTGRES_QUOTED,
     refuse_schema_change,
     to_format_style,
 )
+from dscheck.recording.systems.findings import GRACE_SECONDS, LostDataError, ProtocolError, require_present
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.system import NoEffect, Session, System
 
 MAX_CONNECTIONS: Final = 1_010
 """The connection limit of private servers: the maximum number of clients, plus a few for health checks."""
+
+
+_UNKNOWN_DATABASE: Final = 1049
+"""The error code of MariaDB and MySQL."""
+
+
+class _NoSchemaError(DscheckError):
+    """A new connection does not find the schema of the run."""
 
 
 class Database(System):
@@ -41,6 +53,12 @@ class Database(System):
     """Whether one instance can run different levels on different tables without interference."""
     schema: Schema | None = None
     """The schema of this run, on a user's server."""
+
+    @cached_property
+    def _inventory(self) -> Inventory:
+        """Even a URL of one node may lead to a load balancer, and so to nodes that lag."""
+        may_lag = self.schema_name or len(self.network.hosts) > 1
+        return Inventory(GRACE_SECONDS if may_lag else 0.0)
 
     def list_levels(self) -> list[str]:
         """Return the levels that the running server supports."""
@@ -124,7 +142,9 @@ class Database(System):
         cursor.execute(query)
         if (schema := cursor.fetchone()[0]) != self.schema_name:
             connection.close()
-            raise DscheckError(
+            is_missing = schema is None or schema.startswith("pg_temp")  # the rest of the search path
+            error_type = _NoSchemaError if is_missing else DscheckError
+            raise error_type(
                 f"{self.label}: a new connection is in the schema {schema}, not in {self.schema_name}; "
                 "use a URL that always leads to the same server and database"
             )
@@ -138,6 +158,9 @@ class Database(System):
 
 class SqlSession(Session):
     """A session on an SQL database. Registers, the set, the queue and the log are each a table."""
+
+    _transaction_start: float | None = None
+    _has_connected = False
 
     def __init__(self, database: Database) -> None:
         self.database = database
@@ -162,21 +185,45 @@ class SqlSession(Session):
     def _connect(self) -> Any:
         return self.database.connect()
 
+    def _connect_to_schema(self) -> Any:
+        """Connect. Raises LostDataError if the schema, which this session has used, stays missing."""
+        try:
+            connection = self._connect()
+        except (_NoSchemaError, self.database.module.Error) as error:
+            if self._has_connected and _reports_no_schema(error):
+                require_present(self._lacks_schema, f"the schema {self.database.schema_name}".strip())
+            raise
+        self._has_connected = True
+        return connection
+
+    def _lacks_schema(self) -> bool:
+        try:
+            self._connect().close()
+        except (_NoSchemaError, self.database.module.Error) as error:
+            return _reports_no_schema(error)
+        return False
+
     def run(self, statement: str, *values: Any) -> list[tuple[Any, ...]]:
         """Run an SQL statement and return its rows. `?` is the placeholder for a value."""
         if self.database.schema:
             refuse_schema_change(statement, self.database.quoted)
+        inventory, start_time = self.database._inventory, self._transaction_start or monotonic()
+        inventory.note_sent(statement)
         if self._connection is None:
-            self._connection = self._connect()
+            self._connection = self._connect_to_schema()
             # reused, because each DuckDB cursor is a separate connection
             self._cursor = self._connection.cursor()
         arguments = (self.database.convert_placeholders(statement), values) if values else (statement,)
         try:
             self._cursor.execute(*arguments)
         except self.database.module.Error as error:
+            if missing := inventory.explain_missing_table(str(error), start_time):
+                raise missing from None
             if self.database.is_invalid(error):
                 mark_invalid(error, statement)
             raise
+        if not values and self._transaction_start is None:
+            inventory.note_committed(statement)
         return list(self._cursor.fetchall()) if self._cursor.description else []
 
     def begin(self) -> None:
@@ -198,6 +245,7 @@ class SqlSession(Session):
     @contextmanager
     def transaction(self) -> Iterator[None]:
         """Run the block in a transaction. Raises the same errors as `commit`."""
+        self._transaction_start = monotonic()
         try:
             self.begin()
             yield
@@ -206,6 +254,8 @@ class SqlSession(Session):
             if isinstance(error, self.database.module.Error):
                 raise NoEffect(str(error)) from error
             raise
+        finally:
+            self._transaction_start = None
         self.commit()
 
     def roll_back(self) -> None:
@@ -234,15 +284,24 @@ class SqlSession(Session):
 
     def fill(self, table: str, values: str, keys: range) -> None:
         name = table if "." in table else self.database.qualified(table)
-        self.run(f"INSERT INTO {name} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
+        inventory = self.database._inventory
+        if not inventory.has_created(name, keys[-1]):  # an earlier attempt may have failed while it waited
+            self.run(f"INSERT INTO {name} VALUES " + ", ".join(f"({key}, {values})" for key in keys))
+        self._wait_for_replication(name)
+        inventory.mark_ready(name)
+
+    def _wait_for_replication(self, table: str) -> None:
+        """Wait until every node shows the rows of a table."""
 
     def read(self, key: int) -> int | None:
-        [[value]] = self.run(f"SELECT value FROM {self._registers} WHERE id = ?", key)
+        [value] = read_row(self, "registers", "value", key)
         result: int | None = value
         return result
 
     def write(self, key: int, value: int) -> None:
         self.run(f"UPDATE {self._registers} SET value = ? WHERE id = ?", value, key)
+        if not has_updated_row(self, "registers", key) and self.read(key) != value:
+            raise NoEffect(f"the row {key} was not visible yet")
 
     def cas(self, key: int, old: int | None, new: int) -> bool:
         matches = self.read(key) == old
@@ -279,6 +338,35 @@ class SqlSession(Session):
         return self.run(
             f"SELECT place, value FROM {self._records} WHERE place > ? ORDER BY place LIMIT 20", after
         )
+
+
+def _reports_no_schema(error: Exception) -> bool:
+    return isinstance(error, _NoSchemaError) or error.args[:1] == (_UNKNOWN_DATABASE,)
+
+
+def read_row(session: Session, table: str, columns: str, key: int) -> tuple[Any, ...]:
+    """Return these columns of an initial row. If it is missing, raise what `explain_missing_row` returns."""
+    rows = session.run_qualified(f"SELECT {columns} FROM @.{table} WHERE id = ?", key)
+    if not rows:
+        raise explain_missing_row(session, table, key)
+    if len(rows) > 1:
+        raise ProtocolError(f"the table {table} has {len(rows)} rows with the primary key {key}")
+    return tuple(rows[0])
+
+
+def explain_missing_row(session: Session, table: str, key: int) -> Exception:
+    """Return LostDataError, or NoEffect if the row may still arrive, or DscheckError if the workload errs."""
+    if not isinstance(session, SqlSession):
+        return LostDataError(f"the row {key} of the table {table} is gone")
+    start_time = session._transaction_start or monotonic()
+    return session.database._inventory.explain_missing_row(table, key, start_time)
+
+
+def has_updated_row(session: Session, table: str, key: int) -> bool:
+    """Return False if the last statement, an UPDATE of an initial row, is known to have changed nothing."""
+    if not isinstance(session, SqlSession) or count_changed_rows(session):
+        return True
+    return not session.database._inventory.expects(table, key)
 
 
 def count_changed_rows(session: SqlSession) -> int:

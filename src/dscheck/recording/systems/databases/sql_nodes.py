@@ -17,7 +17,7 @@ from dscheck.recording.systems.connecting import (
 from dscheck.recording.systems.databases.schema import Schema
 from dscheck.recording.systems.databases.sql import Database, SqlSession
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.systems.urls import select_nodes, split_nodes
+from dscheck.recording.systems.urls import list_addresses, select_nodes, split_nodes
 
 
 class DatabaseServer(Database):
@@ -132,3 +132,22 @@ class _FailoverSession(SqlSession):
             if self.database._is_read_only_error(error):
                 self.close()
             raise
+
+    def _wait_for_replication(self, table: str) -> None:
+        """Raises NoEffect if a node lags too long, and the driver's error if it cannot be reached."""
+        database, query = self.database, f"SELECT COUNT(*) FROM {table}"
+        [[count]] = self.run(query)
+
+        def has_rows(cursor: Any) -> bool:
+            with suppress(*self.errors):  # even the table may not have arrived
+                cursor.execute(query)
+                return bool(cursor.fetchone()[0] >= count)
+            return False
+
+        for url, address in zip(database._node_urls, list_addresses(database.url), strict=True):
+            with closing(database._open_node(url)) as connection:
+                if not wait_until(partial(has_rows, connection.cursor()), REPLICATION_TIMEOUT_SECONDS):
+                    raise NoEffect(
+                        f"node {address} does not show the new rows of {table} after "
+                        f"{REPLICATION_TIMEOUT_SECONDS:g} s; check that it replicates"
+                    )

@@ -14,6 +14,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, find_free_port
 from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.findings import LostDataError
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys, describe_server
 from dscheck.recording.systems.key_value.resp import ErrorReply, RespConnection
@@ -381,9 +382,17 @@ class RedisSession(Consumer):
 
     def receive(self) -> tuple[int, str] | None:
         """Return a new job, or else claim one whose acknowledgement is overdue."""
-        new = self._write(
-            "XREADGROUP", "GROUP", _WORKERS, "worker", "COUNT", 1, "STREAMS", self._key(_JOBS), ">"
-        )
+        try:
+            new = self._write(
+                "XREADGROUP", "GROUP", _WORKERS, "worker", "COUNT", 1, "STREAMS", self._key(_JOBS), ">"
+            )
+        except NoEffect as error:
+            if str(error).startswith("NOGROUP"):
+                raise LostDataError(
+                    f"the stream {_JOBS} or its consumer group is gone, although the primary had "
+                    "acknowledged its creation"
+                ) from None
+            raise
         if new:
             _stream, entries = new[0]
         else:  # take over a job that another client has held for too long

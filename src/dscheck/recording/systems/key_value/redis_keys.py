@@ -96,9 +96,13 @@ class RedisKeys(KeySpace):
             return wait_until(lambda: connection.execute("EXISTS", self.prefix), REPLICATION_TIMEOUT_SECONDS)
 
     def _scan(self, connection: RespConnection) -> Iterator[list[str]]:
-        """Yield the run's keys in batches."""
+        """Yield the run's keys in batches. Raises OSError if the scan would never end."""
         pattern, cursor = re.sub(r"[\\*?\[\]]", r"\\\g<0>", self.prefix) + "*", None
+        cursors = set()
         while cursor != "0":
+            if cursor in cursors:
+                raise OSError(f"SCAN returned the cursor {cursor} twice")
+            cursors.add(cursor)
             cursor, keys = connection.execute("SCAN", cursor or 0, "MATCH", pattern, "COUNT", 1000)
             if keys:
                 yield keys

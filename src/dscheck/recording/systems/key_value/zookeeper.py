@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import re
 import struct
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, ClassVar, Final
 from zipfile import ZipFile
 
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.processes import Server, build_java_command, find_free_port, find_program
+from dscheck.recording.systems.findings import require_present
 from dscheck.recording.systems.invalid import mark_invalid
 from dscheck.recording.systems.server_settings import SettingRules, format_properties
 from dscheck.recording.systems.system import NoEffect, SocketSession, System, open_connection
@@ -225,10 +227,30 @@ class ZooKeeperSession(SocketSession):
         return True
 
     def add(self, element: int) -> None:
-        self._create(f"{_SET_PATH}/{element}", "")
+        with self._require_set():
+            self._create(f"{_SET_PATH}/{element}", "")
+
+    @contextmanager
+    def _require_set(self) -> Iterator[None]:
+        """Raise LostDataError if the block fails because the parent znode of the set is gone."""
+        try:
+            yield
+        except Rejected as error:
+            if error.code == _NO_NODE:
+                require_present(self._lacks_set, f"the znode {_SET_PATH}")
+            raise
+
+    def _lacks_set(self) -> bool:
+        try:
+            self.run("sync", _SET_PATH)
+            self.run("getData", _SET_PATH, False)
+        except Rejected as error:
+            return error.code == _NO_NODE
+        return False
 
     def elements(self) -> list[int]:
-        reply, elements, offset = self._query("getChildren", _SET_PATH), list[int](), 4
+        with self._require_set():
+            reply, elements, offset = self._query("getChildren", _SET_PATH), list[int](), 4
         while offset < len(reply):
             [size] = struct.unpack_from(">i", reply, offset)
             elements.append(int(reply[offset + 4 : offset + 4 + size]))

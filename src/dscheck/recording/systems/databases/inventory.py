@@ -1,0 +1,120 @@
+"""The tables and initial rows that a run has created, and what it means if one is missing.
+
+`SELECT value FROM registers WHERE id = 7` may find no row because the database lost it, because the node has
+not received it yet, or because a user's workload deleted it or never created it. Only the first is a finding.
+"""
+
+from __future__ import annotations
+
+import re
+from ctypes import Structure, c_bool, c_double, c_int64, sizeof
+from functools import lru_cache
+from mmap import mmap
+from time import monotonic
+from typing import Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.systems.findings import LostDataError
+from dscheck.recording.systems.system import NoEffect
+
+_CREATE: Final = re.compile(r"CREATE TABLE (?:\w+\.)?(\w+)\s*\(", re.IGNORECASE)
+_INSERT: Final = re.compile(r"INSERT INTO (?:\w+\.)?(\w+) VALUES ", re.IGNORECASE)
+_NO_TABLE: Final = re.compile(
+    r"""(?:^relation|table|table with name) ["']?(?:\w+\.)?(\w+)["']? does(?: not|n't) exist"""
+    r"|no such table: (?:\w+\.)?(\w+)",
+    re.IGNORECASE,
+)
+"""The error for a missing table in PostgreSQL, MariaDB, MySQL, DuckDB and SQLite."""
+
+
+class _Table(Structure):
+    """It is in memory that is shared with forked clients."""
+
+    _fields_ = (
+        ("key_limit", c_int64),
+        ("ready_time", c_double),
+        ("may_lack_rows", c_bool),
+        ("may_be_dropped", c_bool),
+    )
+    key_limit: int
+    """Every key from 0 up to but excluding this one has got a row."""
+    ready_time: float
+    """When it was created, or last got initial rows."""
+    may_lack_rows: bool
+    may_be_dropped: bool
+
+
+class Inventory:
+    """Learns from the statements of a run. New tables and rows may be invisible for `grace_seconds`."""
+
+    def __init__(self, grace_seconds: float) -> None:
+        self._grace_seconds = grace_seconds
+        self._tables: dict[str, _Table] = {}
+
+    def note_sent(self, statement: str) -> None:
+        """Note what a statement may remove."""
+        words = _list_words_of_removal(statement)
+        for name in words & self._tables.keys() if words else ():
+            self._tables[name].may_lack_rows = True
+            if words & {"drop", "rename"}:
+                self._tables[name].may_be_dropped = True
+
+    def note_committed(self, statement: str) -> None:
+        """Note a new table, or rows whose literal keys continue those of their table."""
+        if match := _CREATE.match(statement):
+            table = _Table.from_buffer(mmap(-1, sizeof(_Table)))
+            self._tables.setdefault(match[1].lower(), table)
+            self.mark_ready(match[1])
+        elif (match := _INSERT.match(statement)) and (known := self._find(match[1])):
+            self.mark_ready(match[1])
+            for key in re.findall(r"\((\d+), ", statement):
+                if int(key) == known.key_limit:
+                    known.key_limit += 1
+
+    def mark_ready(self, name: str) -> None:
+        """Note that a transaction that began before now need not see the newest rows of a table."""
+        if table := self._find(name):
+            table.ready_time = monotonic()
+
+    def has_created(self, name: str, key: int) -> bool:
+        """Return whether the run has inserted the row with this key."""
+        table = self._find(name)
+        return table is not None and isinstance(key, int) and 0 <= key < table.key_limit
+
+    def expects(self, name: str, key: int) -> bool:
+        """Return whether the run has inserted the row, and cannot have removed it."""
+        table = self._find(name)
+        return table is not None and not table.may_lack_rows and self.has_created(name, key)
+
+    def explain_missing_row(self, name: str, key: int, start_time: float) -> Exception:
+        """Return the error for a row that a transaction did not find. It began at `start_time`."""
+        row = f"the row {key} of the table {name}"
+        if (table := self._find(name)) and self.expects(name, key):
+            return self._explain(row, table, start_time)
+        return DscheckError(
+            f"{row} does not exist: use only keys from `self.key`, in the table that `key_table` names, "
+            "and do not delete their rows"
+        )
+
+    def explain_missing_table(self, message: str, start_time: float) -> Exception | None:
+        """Return the error for a database's message, if that says that a table of the run is missing."""
+        if match := _NO_TABLE.search(message):
+            name = match[1] or match[2]
+            if (table := self._find(name)) and not table.may_be_dropped:
+                return self._explain(f"the table {name}", table, start_time)
+        return None
+
+    def _explain(self, subject: str, table: _Table, start_time: float) -> Exception:
+        if start_time < table.ready_time + self._grace_seconds:
+            return NoEffect(f"{subject} is not visible yet")
+        return LostDataError(f"{subject} is gone, although the database had acknowledged its creation")
+
+    def _find(self, name: str) -> _Table | None:
+        return self._tables.get(name.rpartition(".")[2].lower())
+
+
+@lru_cache(maxsize=256)
+def _list_words_of_removal(statement: str) -> frozenset[str]:
+    """Return the words of a statement if it may remove rows or tables, and otherwise none."""
+    words = frozenset(re.findall(r"[a-z_]\w*", statement.lower()))
+    return words if words & {"delete", "truncate", "drop", "rename"} else frozenset()
