@@ -139,6 +139,7 @@ def on(key: str, step: dict[str, Any]) -> dict[str, Any]:
 
 
 REVERTING = [on("y", W1), on("y", W2), call("read", None, 1, key="y"), on("y", call("write", 3))]
+RACE = [W1, W2 | {"overlaps": True}, call("read", None, 2)]
 UNKNOWN = {"type": "info"}
 
 
@@ -150,6 +151,12 @@ UNKNOWN = {"type": "info"}
         ("kept", "register", SEQUENTIAL, [W1 | UNKNOWN, W2, KILL, final(1)]),
         ("kept", "register", SEQUENTIAL, [W1, W2 | UNKNOWN, KILL, final(1)]),
         ("lost", "register", SEQUENTIAL, [W1 | UNKNOWN, call("read", None, 1), W2, KILL, final(1)]),
+        # unless a read shows their order, and reads are not stale
+        ("lost", "register", SEQUENTIAL, [*RACE, KILL, final(1)]),
+        ("kept", "register", SEQUENTIAL, [*RACE, KILL, final(2)]),
+        ("kept", "register", SEQUENTIAL, [*RACE, KILL, final(1), final(1)]),
+        ("kept", "register", SEQUENTIAL, [*RACE, call("read"), KILL, final(1)]),
+        ("kept", "register", SEQUENTIAL, [W1, W2, KILL, call("read", None, 1), final(2)]),
         ("kept", "cas-register", SEQUENTIAL, [W1, call("cas", [5, 2], False), KILL, final(1)]),
         # the greatest timestamp may win: without faults, among replicas, or if it did before the fault
         ("kept", "register", SEQUENTIAL, [W1, W2, WAIT, final(1)]),

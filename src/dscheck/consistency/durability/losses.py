@@ -7,8 +7,8 @@ that of the acknowledged updates and some of the indeterminate ones. Neither nee
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import accumulate
 from math import inf
@@ -93,12 +93,16 @@ class LossFinder:
     # Registers
 
     def _check_register(self, cell: Cell, required: Sequence[Access], reads: Sequence[Access]) -> Loss | None:
-        write = required[-1]
-        if all(_identify(read.value) == _identify(write.value) for read in reads):
-            return None
+        if len(cell.writes) == 1 and all(
+            _identify(one.value) == _identify(required[0].value) for one in reads
+        ):
+            return None  # the usual case, and much faster
         sources = self._find_sources(cell)
-        stale = [read for read in reads if self._is_older(sources.get(_identify(read.value)), write)]
-        if not stale:
+        for write, proof in self._iter_newest(cell, required):
+            stale = [read for read in reads if self._is_replaced(read, sources, write, proof)]
+            if stale and (proof == write.row or self._has_fresh_reads):
+                break
+        else:
             return None
         read, is_everywhere = stale[0], len(stale) == len(reads)
         writer = format_transaction(self._history, write.row)
@@ -113,8 +117,22 @@ class LossFinder:
             found = "returned an older value"
         sentence = f"{writer} {change} {place}, which was acknowledged, but {reader} {found}"
         source = sources[_identify(read.value)].row
-        rows = (write.row, read.row) if source < 0 else (source, write.row, read.row)
+        rows = tuple(sorted({source, write.row, proof, read.row} - {-1}))
         return Loss(cell.key, rows, sentence, is_everywhere)
+
+    def _iter_newest(self, cell: Cell, required: Sequence[Access]) -> Iterator[tuple[Access, int]]:
+        """Yield writes that may be the newest, each with the row of a call in which its value was stored.
+
+        That is the write itself, or a read that no fault can have made stale: it orders concurrent writes.
+        """
+        yield required[-1], required[-1].row
+        counts = Counter(_identify(write.value) for write in (*cell.writes, Access(-1, cell.initial)))
+        unique = {_identify(write.value): write for write in required if counts[_identify(write.value)] == 1}
+        for read in reversed(cell.reads):
+            write = None if self._is_final[read.row] else unique.get(_identify(read.value))
+            if write and not self._has_fault_between(self._invoked[write.row], self._returned[read.row]):
+                yield write, read.row
+                return
 
     def _find_sources(self, cell: Cell) -> dict[Hashable, _Source]:
         """Return, for each value, the last write that may have stored it."""
@@ -126,21 +144,21 @@ class LossFinder:
         initial, sources = _identify(cell.initial), {}
         for value, rows in writers.items():
             sources[value] = max(_Source(self._returned[row], row) for row in rows)
-        for read in cell.reads:  # an indeterminate write has taken effect once its value is read
+        for read in cell.reads:  # a write has taken effect once its value is read
             value = _identify(read.value)
-            rows = writers.get(value, [])
-            if value != initial and len(rows) == 1 and self._returned[rows[0]] == NEVER:
+            if value != initial and len(writers.get(value, ())) == 1:
                 sources[value] = min(sources[value], sources[value]._replace(end=self._returned[read.row]))
         sources.setdefault(initial, _Source(-1, -1))
         return sources
 
-    def _is_older(self, source: _Source | None, write: Access) -> bool:
-        """Whether a write must replace the value from `source`. An unknown value is left to the levels."""
-        if source is None or source.end > self._invoked[write.row]:
+    def _is_replaced(
+        self, read: Access, sources: Mapping[Hashable, _Source], write: Access, proof: int
+    ) -> bool:
+        """Whether a write must have replaced what a read returned. An unknown value is left to the levels."""
+        source = sources.get(_identify(read.value))
+        if source is None or source.end > self._invoked[proof] or source.row == write.row:
             return False
-        if source.row < 0:
-            return True
-        return self._precedes_fault(write.row) and self._follows_real_time
+        return source.row < 0 or (self._precedes_fault(write.row) and self._follows_real_time)
 
     def _precedes_fault(self, row: int) -> bool:
         return any(event.end > self._invoked[row] for event in self._history.events)
@@ -161,28 +179,38 @@ class LossFinder:
         """
         if self._is_replicated and not self._orders_writes:
             return False
-        return not any(map(self._reverts_without_fault, self._cells))
+        return all(source.row < 0 for source in self._reverted_sources)
 
-    def _reverts_without_fault(self, cell: Cell) -> bool:
-        """Whether a read returned a write older than one that was known: among replicas, to that process."""
+    @property
+    def _has_fresh_reads(self) -> bool:
+        return not (self._is_replicated or self._reverted_sources)
+
+    @cached_property
+    def _reverted_sources(self) -> list[_Source]:
+        return [source for cell in self._cells for source in self._iter_reverted(cell)]
+
+    def _iter_reverted(self, cell: Cell) -> Iterator[_Source]:
+        """Yield the writes that were read, without a fault, after a newer one was known.
+
+        Among replicas, it must have been known to the same process.
+        """
         if cell.is_sum or cell.element:
-            return False
+            return
         sources, process = self._find_sources(cell), self._history.process
         accesses = defaultdict(list)
         for access in (*cell.writes, *cell.reads):
             source = sources.get(_identify(access.value))
-            if source is not None and source.row >= 0 and self._returned[access.row] != NEVER:
+            if source is not None and self._returned[access.row] != NEVER:
                 accesses[int(process[access.row]) if self._is_replicated else 0].append((access.row, source))
         for group in accesses.values():
             group.sort(key=lambda pair: self._returned[pair[0]])
             ends, newest = [self._returned[row] for row, _ in group], [-1]
             for _, source in group:
-                newest.append(max(newest[-1], self._invoked[source.row]))
+                newest.append(max(newest[-1], self._invoked[source.row] if source.row >= 0 else -1))
             for row, source in group:
                 known = newest[bisect_left(ends, self._invoked[row])]
                 if source.end < known and not self._has_fault_between(known, self._returned[row]):
-                    return True
-        return False
+                    yield source
 
     def _has_fault_between(self, begin: int, end: int) -> bool:
         return any(event.begin < end and begin < event.end for event in self._history.events)
