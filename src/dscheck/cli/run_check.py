@@ -101,12 +101,12 @@ def _check_level(history: History, system: type[System], level: str, limit: floa
         reason = f"{system.name}'s {level!r} names no consistency level"
         return _explain_substitute(verify(history, time=limit), reason)
     default = verify(history, time=short_limit)
-    is_cut_short = default.seconds >= short_limit
+    is_cut_short = default.seconds >= short_limit or any(one.out_of_memory for one in default.level_results)
     requested, _ = resolve(name)
     try:
         result = _include_level(default, history, requested, limit, is_cut_short=is_cut_short)
     except DscheckError:  # the history itself is valid: the default check accepted it
-        if is_cut_short and short_limit < limit:
+        if is_cut_short and short_limit < limit and default.verdict is Verdict.UNDECIDED:
             default = verify(history, time=limit)
         return _explain_substitute(default, f"{requested} does not apply to this {default.datatype} history")
     further = get_data_type(result.datatype).list_further_levels(requested)
@@ -152,7 +152,7 @@ def _include_level(
 ) -> Verification:
     """Return the default results together with that of `level`. Raises DscheckError if it does not apply.
 
-    If a time limit cut the default check short, `level` is checked again unless it is already violated.
+    If a limit cut the default check short, `level` is checked again unless it is already violated.
     """
     others = [entry for entry in default.level_results if entry.level != level or entry.algorithm != "none"]
     if is_cut_short:  # its watchdog looks like Ctrl-C
