@@ -37,12 +37,14 @@ EXEMPT = {
     "histories/formats/columns/parsing/dates.py": 1,  # weekdays
     "histories/formats/columns/readers/json_rows.py": 6,  # the fields of other JSON formats
     "histories/formats/columns/readers/spans.py": 5,  # OpenTelemetry
-    "histories/formats/columns/status/evidence.py": 1,  # dscheck's outcomes
+    "histories/formats/columns/status/evidence.py": 2,  # dscheck's outcomes
     "histories/formats/columns/status/meanings.py": 1,  # the meanings in the option `outcomes`
     "histories/formats/columns/table.py": 1,  # former names
     "histories/unused_columns/clocks.py": 1,  # the syntax of a duration
     "histories/unused_columns/headers.py": 1,  # media types
     "histories/mappings/draft/queues.py": 1,  # the orders of a queue
+    "histories/mappings/draft/results.py": 1,  # data types
+    "histories/mappings/draft/sample.py": 1,  # cached properties
     "histories/mappings/draft/values.py": 1,  # the argument of a transfer
     "histories/mappings/draft/writing.py": 1,  # the imports of a draft
     "trace_validation/inputs/default_mapping.py": 5,  # the documented fields of a log for `follow`

@@ -17,7 +17,7 @@ START = datetime(2026, 3, 2, 9, tzinfo=UTC)
 def simulate(*, is_stale):
     """Return the calls of three clients on two keys, in the order of completion. Times are microseconds."""
     chance, clocks, calls = random.Random(1), [0, 300, 700], []
-    for _ in range(45):
+    for _ in range(90):
         client = clocks.index(min(clocks))
         start, took = clocks[client] + chance.randrange(100, 900), chance.randrange(3_000, 20_000)
         clocks[client] = start + took
@@ -156,7 +156,7 @@ def test_an_unedited_draft_gives_the_right_verdict(tmp_path, shape, is_stale):
     log, code, _ = draft(tmp_path, SHAPES[shape](simulate(is_stale=is_stale)))
     result = verify(log, mapping=code)
     assert result.exit_code == int(is_stale), f"{code.read_text()}\n{result}"
-    assert len(result.history) == 45
+    assert len(result.history) == 90
 
 
 def test_the_questions_are_printed_and_are_comments(tmp_path):
@@ -183,7 +183,7 @@ def test_an_operation_that_the_sample_did_not_show_is_not_passed_over(tmp_path):
     with log.open("a") as file:
         file.write('{"what": "started"}\n' + with_end_in_us({**calls[-1], "verb": "truncate"}) + "\n")
     result = dscheck("verify", log, "--mapping", code)
-    assert (result.exit_code, "line 47: the mapping does not know" in result.output) == (4, True)
+    assert (result.exit_code, "line 92: the mapping does not know" in result.output) == (4, True)
 
 
 def test_text_of_the_log_stays_text_in_the_draft(tmp_path):
@@ -199,7 +199,7 @@ def test_text_of_the_log_stays_text_in_the_draft(tmp_path):
     assert not [
         node for node in ast.walk(ast.parse(code.read_text())) if isinstance(node, ast.Raise | ast.Div)
     ]
-    assert len(read(log, mapping=code)) == 45
+    assert len(read(log, mapping=code)) == 90
 
 
 @pytest.mark.parametrize(

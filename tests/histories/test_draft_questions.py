@@ -196,7 +196,7 @@ def test_a_function_with_a_further_word_is_a_question(tmp_path, op, value):
 
 
 @pytest.mark.parametrize(
-    ("name", "question"), [("took", "In a smaller unit"), ("queued_s", "the duration of the whole operation")]
+    ("name", "question"), [("took", "Is took in s?"), ("queued_s", "the duration of the whole operation")]
 )
 def test_a_duration_that_neither_its_name_nor_the_data_confirm_is_a_question(tmp_path, name, question):
     """As seconds, the numbers make the stale read overlap the write before it."""

@@ -40,7 +40,7 @@ class Op:
     process: Hashable = None
     key: Any = None
     outcome: Any = None
-    """"ok", "fail", "unknown", "absent", or a status such as 404. By default it is ok if it returned."""
+    """"ok", "fail", "unknown", "absent", "refused", or a status such as 404; by default ok if it returned."""
     error: Any = None
     """The error message or code, if any. Unless it shows more, the outcome is unknown."""
     invoked: Any = None
@@ -51,6 +51,8 @@ class Op:
     micro: Steps | None = None
     transaction: Hashable = None
     """The id of the transaction of which it is one step."""
+    id: Hashable = None
+    """The id of its request. Equal calls with one id are retries, and take effect at most once."""
 
 
 @dataclass(slots=True)

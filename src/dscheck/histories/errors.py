@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Final
 
@@ -10,12 +13,30 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import current_formatter
 
-DRAFT_FIX: Final = "draft a mapping with `dscheck verify ... --draft-mapping FILE.py`"
-"""Only the command has this option."""
+_draft_command: Final = ContextVar("draft command", default="dscheck verify ... --draft-mapping FILE.py")
 _OPTION: Final = re.compile(r"\{(\w+)=([^{}]*)\}")
 _MAX_WORD_CHARS: Final = 200
 _MAX_TEXT_CHARS: Final = 600
 _LONG_WORD: Final = re.compile(rf"\S{{{_MAX_WORD_CHARS},}}")
+
+
+@contextmanager
+def use_draft_command(command: str) -> Iterator[None]:
+    """Set the command that the messages in this block give for a draft. Only the command has that option."""
+    token = _draft_command.set(command)
+    try:
+        yield
+    finally:
+        _draft_command.reset(token)
+
+
+def advise_draft() -> str:
+    return f"draft a mapping with `{_draft_command.get()}`"
+
+
+def advise_draft_instead() -> str:
+    """Return the sentence that follows advice on the options of a table."""
+    return f"These options may reveal more questions. To see all at once, {advise_draft()}."
 
 
 def shorten_input(text: str) -> str:

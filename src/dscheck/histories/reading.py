@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from dscheck.common.mappings import MappingSource
 from dscheck.histories.accounting import with_account
-from dscheck.histories.errors import DRAFT_FIX, HistoryError, WrongOption
+from dscheck.histories.errors import HistoryError, WrongOption, advise_draft, advise_draft_instead
 from dscheck.histories.formats.columns.inference.questions import OpenQuestions
 from dscheck.histories.formats.columns.mapping import parse_mapping
 from dscheck.histories.formats.engine_columns import Parse
@@ -28,6 +28,7 @@ from dscheck.histories.normalize.folders import (
     report_skipped_files,
     split_history_files,
 )
+from dscheck.histories.normalize.logfmt import parse_logfmt
 from dscheck.histories.normalize.stage import Stage, compile_ignore_lines
 from dscheck.histories.normalize.text import check_encoding
 from dscheck.histories.simultaneous_calls import doubt_order_of_instants
@@ -267,9 +268,11 @@ def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, An
             validate(history)
     except HistoryError as error:
         if isinstance(error, OpenQuestions) and "draft" not in str(error):
-            error.advice = f"Or {DRAFT_FIX}."
+            error.advice = advise_draft_instead()
         elif format is None and error.line == 1 and not error.fix and module.NAME in ("jsonl", "jepsen-json"):
-            error.fix = f"if it is another kind of log, {DRAFT_FIX}"
+            error.fix = f"if it is another kind of log, {advise_draft()}"
+        elif not error.fix and error.line and hasattr(module, "load_rows"):
+            error.fix = f"if the row is as it should be, {advise_draft()}"
         raise error.with_file(paths[0]) from error.__cause__
     except RecursionError as error:
         raise HistoryError("values are nested too deeply", file=paths[0]) from error
@@ -370,9 +373,15 @@ def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
             line = head.count(b"\n", 0, head.index(b"\0")) + 1
             problem = "the format is not recognised, and there is a NUL byte"
             raise HistoryError(problem, file=path, line=line, fix="if the file is text, remove its NUL bytes")
+        lines = read_head(path).decode(errors="replace").splitlines()
+        if 2 * len(records := list(filter(None, map(parse_logfmt, lines)))) > len(lines):
+            listed = ", ".join({name: None for record in records for name in record})
+            fix = f"{advise_draft()}, or name them with {{columns=process=...,function=...}}"
+            problem = f"the lines are logfmt, but the roles of {listed} are not recognised"
+            raise HistoryError(problem, file=path, fix=fix)
         names = ", ".join(module.NAME for module in modules)
         fix = (
-            f"{DRAFT_FIX}, name a table's columns with {{columns=process=...,function=...}}, "
+            f"{advise_draft()}, name a table's columns with {{columns=process=...,function=...}}, "
             f"or set {{format=}}: {names}"
         )
         raise HistoryError("the format is not recognised", file=path, fix=fix)

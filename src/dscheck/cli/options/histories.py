@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import re
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import wraps
+from itertools import count
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -23,21 +26,26 @@ from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
-from dscheck.histories.errors import WrongOption
+from dscheck.histories.errors import WrongOption, use_draft_command
 from dscheck.histories.history import History
 from dscheck.histories.reading import build_read_options, formats, open_files, read
 from dscheck.histories.sources.size_limits import size_limits
-from dscheck.histories.vocabulary import DECIMALS
+from dscheck.histories.vocabulary import DECIMALS, use_vocabulary
+
+if TYPE_CHECKING:
+    from dscheck.histories.mappings.draft.drafting import Draft
 
 _SECTION: Final = "Input"
 _DRAFT_FLAG: Final = "--draft-mapping"
 _TEXT_OPTIONS: Final = ("encoding", "ignore_lines", "truncated", "table")
 _UNUSED_BY_DRAFT: Final = (
-    "Checks",
+    "consistency",
+    "initial",
+    "allow_vacuous",
+    "strict",
     "Limits",
     "Output",
     "ignore",
-    "functions",
     "outcomes",
     "decimal",
     "order",
@@ -172,9 +180,12 @@ def _with_draft_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
     @wraps(command)
     def run(*arguments: Any, draft_mapping: Path | None, **options: Any) -> Any:
+        paths = options.get("paths") or options.get("source") or ()
         if draft_mapping is None:
-            return command(*arguments, **options)
-        return _write_draft(options.get("paths") or options["source"], draft_mapping, options)
+            with use_draft_command(_format_draft_command(paths, options)):
+                return command(*arguments, **options)
+        with options_as_flags("--format"):
+            return _write_draft(paths, draft_mapping, options)
 
     text = "Write a mapping for --mapping, with the best guesses and the open questions, and do nothing else."
     path_type = click.Path(dir_okay=False, allow_dash=True, path_type=Path)
@@ -184,8 +195,30 @@ def _with_draft_option(command: Callable[..., Any]) -> Callable[..., Any]:
     return decorated
 
 
+def _format_draft_command(paths: Sequence[Path], options: Mapping[str, Any]) -> str:
+    """Return the command that drafts a mapping for the files, with the options that a draft follows."""
+    flags = _format_flags(options, (*_TEXT_OPTIONS, "functions", "model"))
+    stem = re.sub(r"\W+", "_", paths[0].stem, flags=re.ASCII).strip("_")[:60] if paths else ""
+    names = (f"{stem or 'log'}_mapping{number or ''}.py" for number in count())
+    target = next(name for name in names if not os.path.lexists(name))  # a draft replaces no file
+    return " ".join([shlex.join(["dscheck", "verify", *map(str, paths)]), *flags, _DRAFT_FLAG, target])
+
+
+def _format_flags(options: Mapping[str, Any], names: Sequence[str]) -> list[str]:
+    return [
+        option_names.format_flag(name, str(value))
+        for name in names
+        if options.get(name)
+        for value in (options[name] if isinstance(options[name], tuple | list) else [options[name]])
+    ]
+
+
 def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]) -> None:
-    from dscheck.histories.mappings.draft.drafting import draft_mapping  # slow to import
+    # slow to import
+    from dscheck.consistency.interpretation.passes import interpret
+    from dscheck.consistency.request import Request
+    from dscheck.histories.mappings.draft.drafting import draft_mapping
+    from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS
 
     for name in ("mapping", "columns", "format"):
         if options[name] is not None:
@@ -196,17 +229,38 @@ def _write_draft(paths: Sequence[Path], target: Path, options: Mapping[str, Any]
         )
     check_output_path(target, _DRAFT_FLAG, paths)
     read_options = build_read_options(**{name: options[name] for name in _TEXT_OPTIONS})
+    model = options.get("model") or ""
+    name = model.partition(":")[0].strip().lower().replace("_", "-")
+    datatype = ALIASES.get(name, name) if ALIASES.get(name, name) in SPECIFICATIONS else None
+
+    def prepare(history: History) -> History:
+        # a user's class would have to be loaded
+        return (
+            history if model and not datatype else interpret(history, Request(model=model or None)).recorded
+        )
+
     with (
+        use_vocabulary(options["functions"]),
         default_memory_limit(),
         size_limits(options["max_line"], options["max_size"]),
         open_files(paths) as files,
     ):
-        draft = draft_mapping(files, read_options)
+        draft = draft_mapping(files, read_options, datatype, prepare)
     write_text(target, draft.source)
     if not is_stdout(target):
-        command = shlex.join(["dscheck", "verify", *map(str, paths), "--mapping", str(target)])
-        summary = (
-            f"{target}: a draft with {plural(len(draft.questions), 'open question')}; nothing was checked"
-        )
-        questions = (Line("warning", f"  - {question}") for question in draft.questions)
-        show([Line("plain", summary), *questions, Line("note", f"Read the draft, and then run: {command}")])
+        words = ["dscheck", "verify", *map(str, paths), "--mapping", str(target)]
+        flags = _format_flags(options, _TEXT_OPTIONS if model == datatype else (*_TEXT_OPTIONS, "model"))
+        show(_iter_summary(target, draft, " ".join([shlex.join(words), *flags])))
+
+
+def _iter_summary(target: Path, draft: Draft, command: str) -> Iterator[Line]:
+    questions = plural(len(draft.questions), "open question")
+    yield Line("plain", f"{target}: a draft with {questions}; nothing was checked")
+    obstacles, guesses = draft.questions[: draft.obstacles], draft.questions[draft.obstacles :]
+    if obstacles:
+        yield Line("plain", "Settle these in the draft, and remove its unanswered= if it has one:")
+    yield from (Line("warning", f"  - {question}") for question in obstacles)
+    if obstacles and guesses:
+        yield Line("plain", "Confirm these guesses:")
+    yield from (Line("warning", f"  - {question}") for question in guesses)
+    yield Line("note", f"Read the draft, and then run: {command}")

@@ -32,6 +32,8 @@ VALUE_WORDS: Final = word_set("value val body payload data item element member a
 """The value that is written or read."""
 AMOUNT_WORDS: Final = word_set("amount amt delta by value n")
 """The amount that is added or transferred."""
+RANGE_WORDS: Final = word_set("range prefix limit keys kvs contents")
+"""A part of a listing, which a read of one key lacks."""
 PRIORITY_WORDS: Final = word_set("priority prio score rank weight")
 """The priority of an element in a queue."""
 FIRST_OPERAND_WORDS: Final = word_set("old expected expect from src source prev compare")

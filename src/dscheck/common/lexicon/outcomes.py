@@ -57,7 +57,7 @@ NOT_FOUND_CODES: Final = word_set("404 410")
 NOT_FOUND_STATUSES: Final = NOT_FOUND_CODES | word_set("not_found notfound absent")
 """Nothing was found."""
 REJECTED_STATUSES: Final = word_set(
-    "conflict already_exists failed_precondition precondition_failed failure not_stored"
+    "conflict already_exists failed_precondition precondition_failed failure not_stored ko"
 )
 """The call probably had no effect."""
 ACCEPTED_STATUSES: Final = word_set("202 303")

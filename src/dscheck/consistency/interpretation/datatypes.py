@@ -15,7 +15,7 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
-from dscheck.histories.errors import DRAFT_FIX, shorten_input
+from dscheck.histories.errors import advise_draft_instead, shorten_input
 from dscheck.histories.history import MICRO_KINDS, NOT_VERSIONED, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
@@ -73,7 +73,9 @@ def detect(history: History) -> str:
     elements = history.argument[history.calls("add")]
     if name == "set" and len(elements) and bool((elements == NIL).all()):
         raise DscheckError(
-            f"no data type fits {history.name}: a set's add takes an element, but no add has an argument"
+            f"no data type fits {history.name}: a set's add takes an element, but no add has an argument; "
+            f"if a column has the element or the amount, use {format_option('columns', 'argument=...')}; "
+            f"if each adds 1 to a counter, use {format_option('functions', 'add=inc')}"
         )
     return name
 
@@ -100,7 +102,7 @@ def _detect_name(history: History) -> str:
         return _disambiguate(history, name, used)
     if is_versioned_kv(history, used):
         return "versioned-kv"
-    draft = f". Or {DRAFT_FIX}" if history.format in ("csv", "json") else ""
+    draft = f". {advise_draft_instead()}" if history.format in ("csv", "json") else ""
     if reasons := [text for text in history.hints.get("warnings", ()) if text.startswith(NOT_VERSIONED)]:
         raise DscheckError(f"no data type is recognised. {history.name} is {reasons[0]}{draft}")
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")

@@ -9,6 +9,7 @@ from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import fields, replace
 from datetime import timedelta
+from functools import partial
 from itertools import islice
 from operator import attrgetter
 from pathlib import Path
@@ -29,6 +30,7 @@ from dscheck.common.mappings import (
     get_options,
     load_mapping,
 )
+from dscheck.common.option_names import OptionFormatter, current_formatter, use_formatter
 from dscheck.common.resources import collect_garbage_rarely
 from dscheck.common.user_frames import last_user_frame
 from dscheck.histories.accounting import count_omission, with_account
@@ -56,6 +58,7 @@ Sources = Mapping[Path, Path | Sequence[Any]]
 Lines = npt.NDArray[np.int64]
 
 FORMAT: Final = "mapping"
+UNANSWERED_REMEDY: Final = "answer it, and remove it from unanswered= in the mapping"
 _BATCH_RECORDS: Final = 1 << 13
 _MAX_ERROR_WIDTH: Final = 300
 _ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
@@ -190,7 +193,7 @@ def _read_logs(
 
 def _with_questions(history: History, questions: Sequence[str]) -> History:
     """Make both a pass and a violation undecided while the mapping has unanswered questions."""
-    remedy = "answer it, and remove it from unanswered= in the mapping"
+    remedy = UNANSWERED_REMEDY
     causes = [f'the unanswered question "{question}"' for question in questions]
     alternatives = (Alternative(cause, remedy) for cause in causes)
     omissions = [
@@ -309,9 +312,14 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         columns["duration"] = columns["duration"].recode(_format_timedelta)
     if "transaction" in columns:
         item_lines = _find_first_steps(columns, lines, item_lines)
+    if "id" in columns:
+        columns["call"] = columns.pop("id")
+        columns.setdefault("process", Column.of(range(len(lines))))  # or the id would be, which may be None
     known_units = {role: unit for role, unit in units.items() if unit and role in columns}
     try:
-        history = read_exact_table(name, FORMAT, columns, lines, known_units, options.hints.get("datatype"))
+        with use_formatter(partial(_format_option, current_formatter())):
+            datatype = options.hints.get("datatype")
+            history = read_exact_table(name, FORMAT, columns, lines, known_units, datatype)
     except HistoryError as error:
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
@@ -319,6 +327,11 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     if not is_timed:
         history = _without_times(history)
     return replace(history, hints={**history.hints, **options.hints}), item_lines
+
+
+def _format_option(outer: OptionFormatter, name: str, value: str) -> str:
+    """Name a keyword of `Op` in place of the option `columns`, which has no effect with a mapping."""
+    return f"{value} in the mapping" if name == "columns" else outer(name, value)
 
 
 def _drop_table_advice(fix: str) -> str | None:
@@ -333,6 +346,9 @@ def _check_columns(columns: Mapping[str, Column], lines: Sequence[int]) -> None:
             fix = 'give its name, such as "get", or return [] to pass over the record'
             raise HistoryError(f"the function is {function!r:.80}", line=lines[row], fix=fix)
     times = [role for role in _TIME_ROLES if role in columns]
+    if "id" in columns and (not times or columns.keys() & {"micro", "transaction"}):
+        problem = "id= needs operations that have times, and are not transactions"
+        raise HistoryError(problem, line=lines[0], fix="return one Op for all attempts of a call")
     if len(times) == 1:
         fix = (
             "give two of invoked, returned and duration. If the log has one time for each operation, give it "

@@ -27,7 +27,7 @@ from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.common.lexicon.words import normalise_cell
 from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import count_omission, with_account
-from dscheck.histories.alternatives import apply_differences, with_doubts
+from dscheck.histories.alternatives import apply_differences, with_alternatives, with_doubts
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.fields import count_groups
 from dscheck.histories.formats.columns.functions import returns_value
@@ -55,7 +55,7 @@ from dscheck.histories.formats.columns.rows.transactions import read_transaction
 from dscheck.histories.formats.columns.status.refusals import mark_conditions, with_conditions
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
-from dscheck.histories.history import NOT_VERSIONED, History, change_versioned
+from dscheck.histories.history import NOT_VERSIONED, Alternative, History, change_versioned
 from dscheck.histories.normalize.report import list_omissions
 from dscheck.histories.simultaneous_calls import doubt_moved_instants
 from dscheck.histories.sources.column import Column
@@ -125,7 +125,9 @@ def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> His
     history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
     history = allow_expiry(schema.table, history, rows, operations.owners)
     history = history if has_own_functions.get() else with_misread_values(history)
-    history = history if schema.table.is_exact else doubt_queries_in_keys(history)
+    history = (
+        history if schema.table.is_exact else _doubt_missing_results(schema, doubt_queries_in_keys(history))
+    )
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
     if columns := _collect_unused(schema):
@@ -178,6 +180,20 @@ def _find_result_column(schema: Schema) -> str:
     is_read = table.calls.mark(returns_value)
     filled = ((column.header, ~column.cells.mark_empty()) for column in schema.unused)
     return next((header for header, rows in filled if rows.any() and is_read[rows].all()), "")
+
+
+def _doubt_missing_results(schema: Schema, history: History) -> History:
+    """Without a column for the results, each read returns nil. That is no violation if one is unused."""
+    table = schema.table
+    if table.result_field or "result" in table.named or not table.has("function") or table.has("micro"):
+        return history
+    reads = table.calls.mark(returns_value)
+    if not any(column.filled[reads].any() for column in schema.unused):
+        return history
+    remedy = (
+        f"name it with {format_option('columns', 'result=...')}, or use {format_option('columns', 'result=')}"
+    )
+    return with_alternatives(history, Alternative("the lack of a column for the results", remedy))
 
 
 def _separate_overlaps(schema: Schema, history: History) -> History:

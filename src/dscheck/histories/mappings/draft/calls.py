@@ -1,33 +1,40 @@
-"""Guess which records are operations, their functions, and how events pair up."""
+"""Guess which records are operations, and their functions."""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from typing import Any
+from typing import Any, Final
 
 from dscheck.common.lexicon.commands import (
-    ARROW_EVENTS,
-    CALL_EVENTS,
     EXISTENCE_METHODS,
     FUNCTION_BY_VERB,
-    RETURN_EVENTS,
     TRANSACTION_VERBS,
 )
-from dscheck.common.lexicon.headers import TRANSACTION_ABBREVIATIONS
+from dscheck.common.lexicon.headers import RANGE_WORDS, TRANSACTION_ABBREVIATIONS
 from dscheck.common.lexicon.words import normalise_name, split_name
-from dscheck.histories.formats.columns.status.meanings import Status, lookup_status
-from dscheck.histories.mappings.draft.guesses import Guesses, choose_field
+from dscheck.histories.mappings.draft.events import (
+    ask_about_unpaired,
+    find_alternation,
+    guess_events,
+    split_by_event,
+    use_events,
+)
+from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.mappings.draft.stores import name_commands
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.functions import Effect
+from dscheck.histories.vocabulary import current_vocabulary
+from dscheck.specifications.functions import ArgumentKind, Effect, Function
 from dscheck.specifications.meanings import (
     declared_functions,
     fit_one_type,
     meanings,
     possible_meanings,
 )
+
+_MAX_FUNCTION_FIELDS: Final = 3
+"""The most candidates for the function with which events are looked for."""
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -36,19 +43,39 @@ def guess_calls(guesses: Guesses) -> None:
     steps = guesses.assign("micro", _score_steps)
     function = None if steps else guesses.assign("function", _score_function)
     if function is not None:
-        if guesses.store:
-            name_commands(guesses, guesses.store)
-        else:
-            _name_functions(guesses, function)
-        guesses.calls = [row for row in rows if function.texts[row] in guesses.function_names]
+        _find_calls(guesses, function)
     elif steps is not None:
         guesses.calls = [row for row in rows if steps.texts[row]]
     else:
         guesses.calls = list(rows)
         guesses.questions.append("Which field is the function, such as get or enqueue? None was recognised.")
     guesses.returns = guesses.calls
-    _guess_events(guesses)
+    if not guess_events(guesses) and not (function and _guess_unnamed_events(guesses)):
+        ask_about_unpaired(guesses)
     guesses.assign("transaction", lambda field: _score_transaction(field, guesses))
+
+
+def _find_calls(guesses: Guesses, function: Field) -> None:
+    if guesses.store:
+        name_commands(guesses, guesses.store)
+    else:
+        _name_functions(guesses, function)
+    guesses.calls = [row for row, text in enumerate(function.texts) if text in guesses.function_names]
+
+
+def _guess_unnamed_events(guesses: Guesses) -> bool:
+    """Look for events whose words are unknown. A return may have its function in another place."""
+    candidates = (one for one in guesses.sample.fields if any(_score_function(one)))
+    for function in sorted(candidates, key=_score_function, reverse=True)[:_MAX_FUNCTION_FIELDS]:
+        names = {text: _find_function(text) for text in dict.fromkeys(function.texts)}
+        if events := find_alternation(guesses.sample, function, names):
+            guesses.questions.clear()
+            split_by_event(guesses.sample, events)
+            guesses.roles["function"] = function
+            _find_calls(guesses, function)
+            use_events(guesses, events)
+            return True
+    return False
 
 
 def _score_steps(field: Field) -> bool:
@@ -76,6 +103,8 @@ def _find_function(text: str) -> str:
 
 def _split_function(text: str) -> tuple[str, list[str]]:
     """Return the function that a text names, and its other words."""
+    if given := current_vocabulary().functions.get(text.lower()):
+        return given, []
     words = split_name(text[-80:])
     if len(words) in (1, 2) and words[-1] in ("id", "ids") and words != ["id"]:  # as in `new_id`
         return "generate", []
@@ -115,6 +144,7 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     """Name the functions. An unknown text is one too, if its records have the fields of an operation."""
     texts = list(dict.fromkeys(filter(None, field.texts)))
     names = {text: name for text in texts if (name := _find_function(text))}
+    names |= {text: "get" for text in texts if _is_range_of_one_key(text, field, guesses)}
     if "HEAD" in texts and EXISTENCE_METHODS.keys() >= set(texts):
         names, guesses.has_only_existence = {text: EXISTENCE_METHODS[text] for text in texts}, True
         guesses.questions.append("Are the objects that exist the elements of a set? The log has no GET.")
@@ -125,27 +155,55 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
         if text not in names and all(one.share_filled(rows) == 1 for one in usual):
             names[text] = text
             guesses.questions.append(f"Which function is {text[:60]!r}? Name it in FUNCTIONS.")
-    if renamed := _fit_to_store(set(names.values())):
+    if not guesses.datatype and (renamed := _fit_to_store(set(names.values()))):
         names = {text: renamed[name] for text, name in names.items()}
-        guesses.questions.append("Are the FUNCTIONS right? No data type has all of the log's own names.")
+        changed = (possible_meanings(old) for old, new in renamed.items() if old != new)
+        guesses.add_question(
+            "Are the FUNCTIONS right? No data type has all of the log's own names.",
+            is_evident=not any(all(map(_is_no_access, functions)) for functions in changed),
+        )
     guesses.function_names = names
-    guesses.meanings = meanings(names.values())
+    guesses.meanings = meanings(names.values(), guesses.datatype)
+
+
+def _is_no_access(function: Function) -> bool:
+    """Return whether a function does more than a read, a write or a deletion of a store."""
+    return function.argument is ArgumentKind.AMOUNT or (function.needs_result and not function.is_read_only)
+
+
+def _is_range_of_one_key(text: str, function: Field, guesses: Guesses) -> bool:
+    """Return whether a function is etcd's `Range`, always with a key, and never with a list or a bound."""
+    if split_name(text[-80:])[-1:] != ["range"] or text.lower() in current_vocabulary().functions:
+        return False
+    rows = [row for row, other in enumerate(function.texts) if other == text]
+    fields = [one for one in guesses.sample.fields if one.share_filled(rows)]
+    has_lists = any(isinstance(parse_value(one.cells[row]), list) for one in fields for row in rows)
+    has_bounds = any(one.words & RANGE_WORDS for one in fields)
+    return any(one.role == "key" and one.share_filled(rows) == 1 for one in fields) and not (
+        has_lists or has_bounds
+    )
 
 
 def check_variants(guesses: Guesses) -> None:
-    """Ask about a function of a store with a word that the others lack, as `set_if_newer` beside `get`."""
+    """Ask about a function with a word that the others lack, as `set_if_newer` beside `get`."""
     field = guesses.roles.get("function")
-    if field is None or not any(one.overwrites for one in guesses.meanings.values()):
+    if field is None:
         return
     commands = guesses.store.commands if guesses.store else {}
     conditions = [guesses.condition.field] if guesses.condition else []
     texts = dict.fromkeys(field.at(guesses.calls))
+    is_store = any(one.overwrites for one in guesses.meanings.values())
     for text in texts:
+        # the names of other types often have objects, as in `ReserveJob`, so only a rival casts doubt
+        has_rival = [*guesses.function_names.values()].count(guesses.function_names[text]) > 1
+        if not (is_store or has_rival):
+            continue
         rows = [row for row in guesses.calls if field.texts[row] == text]
         is_explained = any(one.share_filled(rows) == 1 for one in conditions) or (
             text in commands and normalise_name(text).endswith(commands[text])
         )
         others = {word for other in texts if other != text for word in split_name(other)}
+        is_explained |= split_name(text[-80:])[-1:] == ["range"]
         if others and not is_explained and not others.issuperset(_split_function(text)[1]):
             guesses.unanswered.append(
                 f"Is {text[:60]!r} a plain {guesses.function_names[text]}? If not, change it in FUNCTIONS."
@@ -161,78 +219,6 @@ def _fit_to_store(names: set[str]) -> dict[str, str]:
     renamed = {name: store.get(one.effect, name) for name in names for one in possible_meanings(name)[:1]}
     are_distinct = len(set(renamed.values())) == len(names)
     return renamed if are_distinct and store[Effect.READ] in renamed.values() else {}
-
-
-def _guess_events(guesses: Guesses) -> None:
-    """If each operation has two records, find the fields that distinguish and pair them."""
-    candidates = [*guesses.list_free(), *guesses.roles.values()]
-    event = choose_field(candidates, lambda field: _score_event(field, guesses))
-    if event is None:
-        return
-    guesses.call_words, guesses.return_words = _split_event_words(event, guesses)
-    link = guesses.assign("id", lambda field: _score_link(field, event, guesses))
-    if link is None:
-        question = f"Does {event.name} distinguish invocations from returns? No field pairs them."
-        has_two_calls = not set(guesses.return_words).isdisjoint(event.at(guesses.calls))
-        guesses.add_question(question, is_evident=not has_two_calls)
-        guesses.call_words, guesses.return_words = [], []
-        return
-    guesses.roles["event"] = event
-    guesses.calls = [row for row in guesses.calls if event.texts[row] in guesses.call_words]
-    returns = _pair(link, event, guesses) or {}
-    guesses.returns = [returns.get(row, row) for row in guesses.calls]
-    ids = link.at(guesses.calls)
-    if link.role != "call" and len(set(ids)) < len(ids) and (link.role or 2 * len(set(ids)) <= len(ids)):
-        # an id that often repeats names a client
-        guesses.roles["process"] = guesses.roles.pop("id")
-
-
-def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[str]]:
-    """Return the texts that mark an invocation, and those that mark a return."""
-    calls, returns = [], []
-    texts, own = dict.fromkeys(filter(None, field.texts)), set(field.at(guesses.calls))
-    marks_calls = len(own) == 1 and field.texts.count(*own) == len(guesses.calls)
-    if len(texts) == 2 and marks_calls and not any(lookup_status(text.lower()) is Status.OK for text in own):
-        return [*own], [*(texts.keys() - own)]  # only invocations have a function
-    for text in texts:
-        words = set(split_name(ARROW_EVENTS.get(text, text))) - set(guesses.meanings)
-        if words & RETURN_EVENTS or any(map(lookup_status, words)):
-            returns.append(text)
-        elif words & CALL_EVENTS:
-            calls.append(text)
-    return calls, returns
-
-
-def _score_event(field: Field, guesses: Guesses) -> int:
-    """Score a field by its number of event words; 0 unless it marks about as many returns as invocations."""
-    if len(set(field.texts)) > MAX_WORDS:
-        return 0
-    calls, returns = _split_event_words(field, guesses)
-    called = sum(text in calls for text in field.at(guesses.calls))
-    returned = sum(text in returns for text in field.texts)
-    is_paired = len(guesses.calls) / 3 < called and called / 2 < returned <= called
-    return len(calls) + len(returns) if is_paired else 0
-
-
-def _score_link(field: Field, event: Field, guesses: Guesses) -> tuple[Any, ...]:
-    """Prefer a field that names each call to one that names a client."""
-    pairs = _pair(field, event, guesses)
-    return (len(pairs), len(set(field.at(pairs))), field.role in ("call", "process")) if pairs else ()
-
-
-def _pair(field: Field, event: Field, guesses: Guesses) -> dict[int, int] | None:
-    """Return the record of each call's return, or None if the field does not pair them."""
-    pending: dict[str, int] = {}
-    pairs = {}
-    for row, (word, link) in enumerate(zip(event.texts, field.texts, strict=True)):
-        if word in guesses.call_words:
-            if not link or pending.setdefault(link, row) != row:
-                return None
-        elif word in guesses.return_words:
-            if link not in pending:
-                return None
-            pairs[pending.pop(link)] = row
-    return pairs
 
 
 def _score_transaction(field: Field, guesses: Guesses) -> bool:

@@ -1,44 +1,61 @@
-"""Draft a mapping: make the guesses, write the code, and try it on the sample."""
+"""Draft a mapping: make the guesses, write the code, and try it on the log."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from dscheck.histories.errors import HistoryError
+from dscheck.common.errors import DscheckError
+from dscheck.histories.history import History
 from dscheck.histories.mappings.draft.calls import check_variants, guess_calls
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.intervals import guess_times
 from dscheck.histories.mappings.draft.keys import guess_key, is_crossed_by_values
+from dscheck.histories.mappings.draft.later import check_later_records
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
 from dscheck.histories.mappings.draft.queues import check_queue_order, check_stack_order, guess_queue
 from dscheck.histories.mappings.draft.records import check_other_records, check_repeated_calls
+from dscheck.histories.mappings.draft.replies import guess_counts, guess_flags
 from dscheck.histories.mappings.draft.results import check_results, has_failed
 from dscheck.histories.mappings.draft.sample import Field, determines, take_sample
 from dscheck.histories.mappings.draft.stores import explain_store, find_store
 from dscheck.histories.mappings.draft.values import guess_condition, guess_values, split_argument_lists
 from dscheck.histories.mappings.draft.writing import FUNCTION_NAME, write_code, write_comments
-from dscheck.histories.mappings.reading import read_mapped
+from dscheck.histories.mappings.reading import UNANSWERED_REMEDY, read_mapped
 from dscheck.histories.sources.records import ReadOptions
+from dscheck.histories.vocabulary import use_vocabulary
 
 
 class Draft(NamedTuple):
     source: str
     """The content of a Python file with the mapping."""
     questions: Sequence[str]
+    """Those that stand in the way of a verdict come first."""
+    obstacles: int = 0
+    """The number of those."""
 
 
-def draft_mapping(paths: Sequence[Path], options: ReadOptions) -> Draft:
+Interpret = Callable[[History], History]
+"""Does what a check does before its search. Raises DscheckError if no data type fits."""
+
+
+def draft_mapping(
+    paths: Sequence[Path],
+    options: ReadOptions,
+    datatype: str | None = None,
+    interpret: Interpret | None = None,
+) -> Draft:
     """Guess a mapping for the files. Raises HistoryError if their records cannot be read."""
     sample = take_sample(paths, options._replace(for_history=True))
-    guesses = _make_guesses(Guesses(sample))
+    guesses = _make_guesses(Guesses(sample, datatype=datatype))
     if store := find_store(guesses):  # again, so that a time to live is no duration, and a version no value
         guesses = _make_guesses(Guesses(sample, store))
+    check_later_records(guesses)
     code, unread = write_code(guesses)
-    doubts = [one for one in _try_code(code, sample.values) if "unanswered=" not in one]
-    questions = [*guesses.unanswered, *guesses.questions, *doubts]
-    return Draft(write_comments(questions, unread) + code, questions)
+    obstacles = [*guesses.unanswered, *_try_code(code, paths, options, interpret)]
+    questions = [*obstacles, *guesses.questions]
+    return Draft(write_comments(questions, unread) + code, questions, len(obstacles))
 
 
 def _make_guesses(guesses: Guesses) -> Guesses:
@@ -55,6 +72,8 @@ def _make_guesses(guesses: Guesses) -> Guesses:
     guess_condition(guesses)
     check_variants(guesses)
     explain_outcome(guesses)
+    guess_flags(guesses)
+    guess_counts(guesses)
     check_results(guesses)
     check_other_records(guesses)
     check_repeated_calls(guesses)
@@ -63,16 +82,29 @@ def _make_guesses(guesses: Guesses) -> Guesses:
     return guesses
 
 
-def _try_code(code: str, values: Sequence[Any]) -> list[str]:
-    """Return the error that the mapping gives on the sample, or else the doubts."""
+def _try_code(
+    code: str, paths: Sequence[Path], options: ReadOptions, interpret: Interpret | None
+) -> list[str]:
+    """Return the errors and the doubts that the mapping gives on the whole log, if its guesses are right."""
     namespace: dict[str, Any] = {}
     exec(compile(code, "the draft", "exec"), namespace)
+    errors, history = [], None
     try:
-        history = read_mapped(namespace[FUNCTION_NAME], {Path(): values}, ReadOptions())
-    except HistoryError as error:
-        error.file = error.line = None
-        return [f"The draft does not work yet: {error}."]
-    return [f"{text[0].upper()}{text[1:]}." for text in map(str, history.account.doubts)]
+        with use_vocabulary():
+            history = read_mapped(namespace[FUNCTION_NAME], {path: path for path in paths}, options)
+        history = interpret(history) if interpret else history
+    except DscheckError as error:
+        errors.append(f"The draft does not work yet: {error}.")
+    if history is None:
+        return errors
+    # a doubt and an alternative about one field have the same remedy
+    doubts = {
+        one.remedy or str(one): f"{str(one)[0].upper()}{str(one)[1:]}." for one in history.account.doubts
+    }
+    for one in history.alternatives:
+        if not one.doubts:
+            doubts.setdefault(one.remedy, f"A violation may be due to {one.cause}; {one.remedy}.")
+    return errors + [text for remedy, text in doubts.items() if remedy != UNANSWERED_REMEDY]
 
 
 def _guess_copies(guesses: Guesses) -> None:

@@ -86,6 +86,8 @@ class Guesses:
 
     sample: Sample
     store: Store | None = None
+    datatype: str | None = None
+    """The data type that the user has named, or that the functions alone would not show."""
     roles: dict[str, Field] = field(default_factory=dict)
     """The fields of the function, the event, and the keywords of `Op`, `Invoke` and `Return`."""
     function_names: dict[str, str] = field(default_factory=dict)
@@ -106,6 +108,12 @@ class Guesses:
     arguments: dict[str, Source] = field(default_factory=dict)
     """The source of each function's argument."""
     results: dict[str, Field] = field(default_factory=dict)
+    flags: dict[str, bool] = field(default_factory=dict)
+    """The meanings of the results that say yes or no in other words than true and false."""
+    flag_functions: list[str] = field(default_factory=list)
+    """The functions with such results."""
+    has_lost_returns: bool = False
+    """Whether a client may make its next call without a record of a return."""
     condition: Condition | None = None
     reply: Reply | None = None
     messages: Messages | None = None

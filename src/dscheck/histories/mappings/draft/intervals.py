@@ -44,6 +44,8 @@ _MAX_OVERLAP: Final = 0.05
 """Clients count as sequential if a smaller share of their calls overlap."""
 _MOST_OVERLAP: Final = 0.5
 """If a greater share of a client's calls overlap, the times are probably misread."""
+_MANY_CALLS: Final = 8
+"""Fewer calls of several clients may well follow each other."""
 _MIN_BUSY: Final = 0.3
 """An unnamed number is a duration only if clients would be busy for this share of the time."""
 
@@ -81,6 +83,11 @@ class _Intervals(NamedTuple):
         return float(np.nanmedian(self.spans))
 
     @property
+    def concurrency(self) -> float:
+        """The number of operations that run at once, on average."""
+        return self.median_duration * len(self.starts) / (self.extent + self.tolerance)
+
+    @property
     def fitting_names(self) -> int:
         """The number of its fields whose names fit their roles."""
         return sum(
@@ -99,6 +106,7 @@ def guess_times(guesses: Guesses) -> None:
         if clocks:
             guesses.roles["time"] = min(clocks, key=lambda one: one.step * UNITS[one.units[0]]).field
         _guess_process(guesses, {}, None)
+        _check_event_times(guesses)
         return
     others = [field for field in free if not any(field.overlaps(clock.field) for clock in clocks)]
     durations = [duration for field in others if (duration := parse_duration(field, rows))]
@@ -131,6 +139,21 @@ def guess_times(guesses: Guesses) -> None:
         _check_overlaps(guesses, best, clients)
 
 
+def _check_event_times(guesses: Guesses) -> None:
+    """Ask if the two records of each call may have been written together, so that calls only seem instant."""
+    pairs = [(call, end) for _, call, end in guesses.iter_operations() if call != end]
+    time, process = guesses.roles.get("time"), guesses.roles.get("process")
+    if time:
+        are_instant = all(time.texts[call] == time.texts[end] for call, end in pairs)
+    else:
+        are_instant = all(end == call + 1 for call, end in pairs)
+    is_alone = process is not None and len(set(process.at(guesses.calls))) == 1
+    if are_instant and len(pairs) >= _MANY_CALLS and not is_alone:
+        guesses.unanswered.append(
+            "Is one record written at the invocation, and the other at the return? No two calls overlap."
+        )
+
+
 def _check_overlaps(guesses: Guesses, reading: _Intervals, clients: Clients | None) -> None:
     has_steps = "transaction" in guesses.roles  # which may all have the times of their transaction
     if clients is not None and not has_steps and _share_overlapping(reading, clients) > _MOST_OVERLAP:
@@ -141,11 +164,11 @@ def _check_overlaps(guesses: Guesses, reading: _Intervals, clients: Clients | No
 
 def _check_duration(guesses: Guesses, reading: _Intervals, clients: Clients | None) -> None:
     """Ask about a number that may be a time, or whose name lacks what the data do not show either."""
-    if (duration := reading.series.get("duration")) is None or not duration.is_numeric:
+    if (duration := reading.series.get("duration")) is None:
         return
     [(role, clock)] = [(role, one) for role, one in reading.series.items() if role != "duration"]
-    name, unit = duration.field.name, reading.units["duration_unit"]
-    if may_be_time(duration, clock):
+    name, unit = duration.field.name, reading.units.get("duration_unit")
+    if duration.is_numeric and may_be_time(duration, clock):
         other = "returned" if role == "invoked" else "invoked"
         guesses.unanswered.append(
             f"Is {name} a duration, or a time like {clock.field.name}? If it is a time, give it as {other}=."
@@ -154,8 +177,12 @@ def _check_duration(guesses: Guesses, reading: _Intervals, clients: Clients | No
         return
     elif duration.has_only_unit:  # as has a timeout, or a wait in a queue
         guesses.unanswered.append(f"Is {name} the duration of the whole operation?")
-    elif len(duration.units) > 1 and unit != "ns":
-        guesses.unanswered.append(f"Is {name} in {unit}? In a smaller unit it may show a violation.")
+    elif len(duration.units) > 1 and (unit != "ns" or _is_plausible(reading, scale=UNITS["us"])):
+        guesses.unanswered.append(f"Is {name} in {unit}? If not, change duration_unit.")
+    elif len(clock.units) > 1:
+        guesses.unanswered.append(
+            f"Is {clock.field.name} in {reading.units['time_unit']}? If not, change time_unit."
+        )
 
 
 def _is_confirmed(reading: _Intervals, clients: Clients | None) -> bool:
@@ -168,8 +195,21 @@ def _is_confirmed(reading: _Intervals, clients: Clients | None) -> bool:
     if clients is None or _share_overlapping(reading, clients) >= _MAX_OVERLAP:
         return False
     order = np.lexsort((reading.starts, clients))
-    gaps = (reading.starts[order[1:]] - reading.ends[order[:-1]])[np.diff(clients[order]) == 0]
-    return bool((gaps < reading.median_duration).any())
+    is_next = np.diff(clients[order]) == 0
+    gaps = (reading.starts[order[1:]] - reading.ends[order[:-1]])[is_next]
+    # On a fixed schedule, any durations that are short enough fit. The gaps then vary, and the pace does not.
+    is_explained = len(gaps) > 1 and _spread(gaps) < 2 * _spread(np.diff(times[order])[is_next])
+    return is_explained and bool((gaps < reading.median_duration).any())
+
+
+def _spread(numbers: Numbers) -> float:
+    """Return the mean distance from the median."""
+    return float(np.nanmean(np.abs(numbers - np.nanmedian(numbers))))
+
+
+def _is_plausible(reading: _Intervals, scale: float = 1) -> bool:
+    """Return whether not too many operations run at once, if the durations are multiplied by `scale`."""
+    return scale * reading.concurrency <= min(_MAX_CONCURRENCY, len(reading.starts))
 
 
 def _iter_readings(clocks: Sequence[Series], durations: Sequence[Series]) -> Iterator[_Intervals]:
@@ -202,12 +242,11 @@ def _rank(reading: _Intervals, groups: Groups) -> tuple[Any, ...]:
     """
     overlaps = {field: _share_overlapping(reading, numbers) for field, numbers in groups.items()}
     count, length, extent = len(reading.starts), reading.median_duration, reading.extent
-    concurrency = length * count / (extent + reading.tolerance)
     if "duration" in reading.series and not reading.series["duration"].is_named:
         clients = [field for field in groups if _classify_name(field) and overlaps[field] < _MAX_OVERLAP]
-        if not any(concurrency > _MIN_BUSY * (groups[field].max() + 1) for field in clients):
+        if not any(reading.concurrency > _MIN_BUSY * (groups[field].max() + 1) for field in clients):
             return ()
-    is_plausible = concurrency <= min(_MAX_CONCURRENCY, count)
+    is_plausible = _is_plausible(reading)
     is_coarse_pair = "duration" not in reading.series and reading.tolerance > length
     if (is_coarse_pair or not is_plausible) and not reading.fitting_names:
         return ()
@@ -255,8 +294,8 @@ def _is_evident(reading: _Intervals, groups: Groups, guesses: Guesses) -> bool:
         return is_other_unsorted
     time, sample = reading.series["returned"].field, guesses.sample
     begins_a_line = len(time.path) > 1 and time.path[-1] == 0
-    # a line is written at the end, but an export may be sorted by the start
-    return sample.has_lines or begins_a_line or (sample.has_levels and is_other_unsorted)
+    # a logger stamps a line when it is written, but an export may be sorted by the start
+    return sample.is_from_logger or begins_a_line or (sample.has_levels and is_other_unsorted)
 
 
 def _is_sorted_by_end(reading: _Intervals) -> bool:

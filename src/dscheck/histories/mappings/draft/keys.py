@@ -9,6 +9,7 @@ from dscheck.common.lexicon.headers import KEY_WORDS
 from dscheck.histories.formats.columns.inference.missed_roles import is_key_header
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field, determines
+from dscheck.histories.mappings.draft.stores import is_version_name
 from dscheck.histories.mappings.draft.values import collect_values, is_in_url
 from dscheck.specifications.functions import Effect
 
@@ -19,13 +20,64 @@ _MANY_READS: Final = 8
 
 def guess_key(guesses: Guesses) -> None:
     """Find a key whose name does not reveal it. Without the key, correct operations may look wrong."""
-    if "key" in guesses.roles:
+    is_named = "key" in guesses.roles
+    likely = guesses.roles.get("key") or guesses.assign("key", lambda field: _score_key(field, guesses))
+    key = likely or guesses.assign("key", lambda field: _may_be_key(field, guesses))
+    if key is None:
         return
-    evident = guesses.assign("key", lambda field: _score_key(field, guesses))
-    key = evident or guesses.assign("key", lambda field: _may_be_key(field, guesses))
-    if key:
-        question = f"Is {key.name} the key, which names the object of an operation?"
-        guesses.add_question(question, is_evident=evident is not None)
+    question = f"Is {key.name} the key, which names the object of an operation?"
+    keyless = (name for name, call, _ in guesses.iter_operations() if not key.texts[call])
+    name = next((name for name in keyless if _needs_key(name, guesses)), None)
+    if name and key.share_filled(guesses.calls):
+        guesses.unanswered.append(f"{question} Some calls of {name} have none.")
+    elif _is_misplaced(key, guesses):
+        guesses.unanswered.append(f"{question} Many values are written under one and read under another.")
+    elif not is_named:
+        is_evident = likely is not None and (_is_named(key, guesses) or _explains_reads(key, guesses))
+        guesses.add_question(question, is_evident=is_evident)
+
+
+def _needs_key(name: str, guesses: Guesses) -> bool:
+    """Return false for a listing, a call on a lease, the end of a transaction, and a bank's functions."""
+    return name in guesses.meanings and "transfer" not in guesses.meanings
+
+
+def _is_misplaced(field: Field, guesses: Guesses) -> bool:
+    """Return whether more values cross from one text of the field to another than a bug would explain."""
+    written, read = _pair_with_values(field, guesses)
+    crossed = sum(pair not in written for pair in read)
+    return not guesses.fit("counter") and crossed > max(len(read) / 4, 2)
+
+
+def _explains_reads(field: Field, guesses: Guesses) -> bool:
+    """Return whether one register could not have held the values, in more cases than a bug would explain.
+
+    A value is held at least from the first return to the last invocation of the calls that write or read it.
+    Reads also share a value's author or size with its write, but those explain nothing.
+    """
+    if not any(one.overwrites for one in guesses.meanings.values()):
+        return False
+    spans: dict[tuple[str, str], tuple[float, float]] = {}
+    for (name, call, row), (start, end) in zip(guesses.iter_operations(), guesses.intervals, strict=True):
+        argument, result = guesses.arguments.get(name), guesses.results.get(name)
+        value = argument.texts[call] if isinstance(argument, Field) else result.texts[row] if result else ""
+        if value:
+            first_end, last_start = spans.get((field.texts[call], value), (end, start))
+            spans[field.texts[call], value] = min(first_end, end), max(last_start, start)
+    held = {entry: (begun, ended) for entry, (begun, ended) in spans.items() if begun < ended}
+    displaced = sum(
+        any(other != key and begun < start and end < ended for (other, _), (end, start) in spans.items())
+        for (key, _), (begun, ended) in held.items()
+    )
+    return displaced > max(len(held) / 10, 2)
+
+
+def _is_named(field: Field, guesses: Guesses) -> bool:
+    """Return whether its name or place suggests a key; if only weakly, reads must share it with writes."""
+    written, read = _pair_with_values(field, guesses)
+    is_shared = bool(read) and _is_consistent(written, read)
+    is_suggested = is_shared and (is_key_header(field.words) or _is_first_operand(field, guesses))
+    return bool(field.words & KEY_WORDS) or is_in_url(field, guesses) or is_suggested
 
 
 def is_crossed_by_values(field: Field, guesses: Guesses) -> bool:
@@ -43,8 +95,7 @@ def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
     is_linked = (
         is_shared and len({key for _, key in read}) > 1 and len({value for value, _ in written}) > count
     )
-    is_suggested = is_shared and (is_key_header(field.words) or _is_first_operand(field, guesses))
-    is_named = bool(field.words & KEY_WORDS) or is_in_url(field, guesses) or is_suggested
+    is_named = _is_named(field, guesses)
     is_certain = is_linked and (is_named or len(read) >= _MANY_READS)
     return (is_certain, is_named, count) if is_linked or is_named else ()
 
@@ -69,7 +120,8 @@ def _groups_calls(field: Field, guesses: Guesses) -> bool:
     signs = [one.at(guesses.returns) for role in ("outcome", "error") if (one := guesses.roles.get(role))]
     is_outcome = any(determines(sign, texts) for sign in signs)
     is_filled = field.share_filled(guesses.calls) >= 0.8
-    return is_filled and 1 < count < len(texts) and not (is_function or is_outcome or field.is_group)
+    is_other = is_function or is_outcome or field.is_group or is_version_name(field)
+    return is_filled and 1 < count < len(texts) and not is_other
 
 
 def _pair_with_values(field: Field, guesses: Guesses) -> tuple[set[tuple[str, str]], list[tuple[str, str]]]:

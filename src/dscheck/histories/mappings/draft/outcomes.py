@@ -31,7 +31,7 @@ from dscheck.histories.formats.columns.status.meanings import (
 from dscheck.histories.mappings.draft.guesses import Guesses, Reply
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
 from dscheck.histories.not_found import is_not_found_error
-from dscheck.specifications.functions import ArgumentKind
+from dscheck.specifications.functions import ArgumentKind, ResultKind
 
 _ERROR_NAMES: Final = ERROR_WORDS | {"threw", "thrown", "raised"}
 _LEVELS: Final = LOG_LEVELS - {"trace", "notice"}
@@ -50,6 +50,10 @@ def guess_outcome(guesses: Guesses) -> None:
     if outcome is None and event is not None and any(map(_lookup, {*event.at(rows)} - {*guesses.call_words})):
         guesses.roles["outcome"] = event
     guesses.assign("error", lambda field: _score_error(field, rows))
+    if event is not None and guesses.roles.get("outcome") is not event:
+        words = [word for word in guesses.return_words if word not in guesses.function_names]
+        if len(words) > 1 and "outcome" not in guesses.roles:
+            guesses.roles["outcome"] = event
 
 
 def explain_outcome(guesses: Guesses) -> None:
@@ -72,14 +76,20 @@ def _explain_statuses(guesses: Guesses, outcome: Field) -> None:
     """List the meanings of the outcome's texts, unless all are statuses that leave no doubt about reads."""
     counts = Counter(text for text in outcome.at(guesses.returns) if text not in guesses.call_words)
     [(usual, _)] = counts.most_common(1)
+    pending = set(guesses.calls) if "event" in guesses.roles else set()
     is_code = normalise_cell(usual) == "0"
     known = {text: text for text in counts if not is_code and _lookup(text) not in (None, Status.NEGATIVE)}
     if Status.OK not in map(_lookup, known):
         known[usual] = "ok"
-        guesses.questions.append(f"Does {outcome.name} mean success if it is {usual!r}? See OUTCOMES.")
+        question = f"Does {outcome.name} mean success if it is {usual!r}? See OUTCOMES."
+        guesses.add_question(question, is_evident=is_code or any(_list_results(usual, outcome, guesses)))
     known |= {text: "fail" for text in known if text in TURNED_AWAY_STATUSES}
     if "" in counts:
-        known.setdefault("", "unknown")
+        # a log may give a status only where no result shows the success
+        known.setdefault("", "ok" if any(_list_results("", outcome, guesses)) else "unknown")
+        of_writes = (end for name, _, end in guesses.iter_operations() if name not in guesses.results)
+        if known[""] == "ok" and usual and "" in outcome.at(end for end in of_writes if end not in pending):
+            guesses.unanswered.append(f"Did a write succeed if {outcome.name} is empty? See OUTCOMES.")
     if any(known.get(text) != text for text in counts):
         _explain_words(guesses, outcome, known)
 
@@ -94,11 +104,15 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
     is_read = {name: one.may_find_nothing for name, one in guesses.meanings.items()}
     calls = list(zip(guesses.functions, field.at(guesses.returns), strict=True))
     of_writes = {text for name, text in calls if not is_read.get(name)}
+    of_reads = {text for name, text in calls if is_read.get(name)}
+    of_insertions = {text for name, text in calls if _needs_no_entry(name, guesses)}
     is_counter = any(one.argument is ArgumentKind.AMOUNT for one in guesses.meanings.values())
-    # false may mean "not found", unless the log has another way to say that, or no need to
-    is_false_a_failure = is_counter or any(
+    # any word may mean "not found", unless the log has another way to say that, or no need to
+    has_other_absence = is_counter or any(
         is_read.get(name)
-        and _lookup(known.get(text, "")) is Status.OK
+        and (
+            _lookup(known.get(text, "")) in (Status.OK, Status.NOT_FOUND) or is_not_found_error(text.lower())
+        )
         and not guesses.results[name].texts[row]
         for (name, text), row in zip(calls, guesses.returns, strict=True)
         if name in guesses.results
@@ -120,20 +134,29 @@ def _explain_words(guesses: Guesses, field: Field, known: Mapping[str, str]) -> 
             guesses.outcomes[text] = "fail"
         elif text not in of_writes and _marks_hits(text, field, guesses):
             guesses.outcomes[text] = "ok"
-        elif text in of_writes:
-            guesses.outcomes[text] = "failure"
         elif is_not_found_error(word) or status in (Status.NOT_FOUND, Status.PERHAPS_NOT_FOUND):
-            guesses.outcomes[text] = "absent"
-        else:
-            guesses.outcomes[text] = "false" if word in FLAG_CELLS and not is_false_a_failure else "failure"
+            guesses.outcomes[text] = "false" if text in of_writes else "absent"
+        else:  # as a failure, a read that found nothing would hide a lost write
+            may_be_absent = text in of_reads and text not in of_insertions and not has_other_absence
+            guesses.outcomes[text] = "false" if may_be_absent else "failure"
     if unclear:
         listed = shorten_input(", ".join(map(repr, unclear)))
         # "failure" is checked as fail and as unknown, so a word that may mean success needs an answer
-        failures = (text for text in unclear if guesses.outcomes[text] == "failure")
-        question = f"What does {field.name} mean if it is {listed}? See OUTCOMES."
+        failures = (text for text in unclear if guesses.outcomes[text] in ("failure", "false"))
+        question = (
+            f"What does {field.name} mean if it is {listed}? In OUTCOMES, give ok, fail, unknown, absent or "
+            "refused."
+        )
         guesses.add_question(
             question, is_evident=all(_is_no_success(text, field, guesses) for text in failures)
         )
+
+
+def _needs_no_entry(name: str, guesses: Guesses) -> bool:
+    """Return whether a function is a write that cannot find nothing. A store's may have a condition."""
+    function = guesses.meanings.get(name)
+    is_plain = not (guesses.store or guesses.condition)
+    return is_plain and function is not None and function.result is ResultKind.ACKNOWLEDGEMENT
 
 
 def _marks_hits(text: str, field: Field, guesses: Guesses) -> bool:
@@ -151,11 +174,17 @@ def _is_no_success(text: str, field: Field, guesses: Guesses) -> bool:
     """Return whether the text or its field names an error, or reads have it too, and then have no result."""
     word = normalise_cell(text)
     is_error_text = ERROR_TEXT.search(word) or REJECTION_TEXT.search(word) or is_not_found_error(word)
-    if is_error_text or word in FLAG_CELLS or are_codes({word}) or field.words & _ERROR_NAMES:
+    is_no = word == "n" and {*map(str.lower, field.texts)} <= {"", "y", "n"}
+    if is_error_text or is_no or word in FLAG_CELLS or are_codes({word}) or field.words & _ERROR_NAMES:
         return True
-    reads = ((name, end) for name, _, end in guesses.iter_operations() if name in guesses.results)
-    results = [guesses.results[name].texts[end] for name, end in reads if field.texts[end] == text]
+    results = _list_results(text, field, guesses)
     return bool(results) and not any(results)
+
+
+def _list_results(text: str, field: Field, guesses: Guesses) -> list[str]:
+    """Return the results of the calls with this text in a field, as far as their functions have results."""
+    reads = ((name, end) for name, _, end in guesses.iter_operations() if name in guesses.results)
+    return [guesses.results[name].texts[end] for name, end in reads if field.texts[end] == text]
 
 
 def _guess_reply(guesses: Guesses) -> None:

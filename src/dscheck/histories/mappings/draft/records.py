@@ -11,6 +11,7 @@ from dscheck.common.lexicon.errors import ERROR_TEXT
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.stores import is_version_name
 from dscheck.specifications.functions import Effect
 
 _MARK_ROLES: Final = ("process", "duration", "id", "key", "transaction", "outcome", "error")
@@ -77,9 +78,13 @@ def check_repeated_calls(guesses: Guesses) -> None:
     link = guesses.roles.get("id")
     for field in filter(None, [link, *guesses.list_free()]):
         if repeated := _find_repeated_id(field, guesses):
+            advice = "If so, return one operation for them, from the first start to the last end."
+            if len(guesses.roles.keys() & {"invoked", "returned", "duration"}) == 2:
+                guesses.roles["id"] = field
+                advice = "With id= they take effect at most once; if each may, remove it."
             guesses.unanswered.append(
                 f"Are the records that share their {field.name}, such as {shorten_input(repeated)!r}, one "
-                "call? If so, return one operation for them, from the first start to the last end."
+                f"call? {advice}"
             )
             return
     changes = [
@@ -100,7 +105,7 @@ def _find_repeated_id(field: Field, guesses: Guesses) -> str:
     texts = field.at(rows)
     is_named = field.role == "call"
     may_be_id = any(word.endswith("id") for word in field.words) or all(map(_RANDOM_ID.fullmatch, texts))
-    if field.is_group or not (is_named or may_be_id):
+    if field.is_group or is_version_name(field) or not (is_named or may_be_id):
         return ""
     process = guesses.roles.get("process")
     clients = process.texts if process else [""] * guesses.sample.size

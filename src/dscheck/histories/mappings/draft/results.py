@@ -14,7 +14,7 @@ from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import parse_value
-from dscheck.specifications.functions import ArgumentKind, Effect
+from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
 
 _MOST: Final = 0.75
 _SEVERAL: Final = 4
@@ -61,12 +61,29 @@ def _check_unread_replies(guesses: Guesses) -> None:
             if not (is_used or is_echo or has_failed(guesses, end)):
                 replies[name].add(field.texts[end])
         for name, texts in replies.items():
-            if len(texts) > 1:
+            if len(texts) > 1 and not _are_lengths(name, texts, guesses):
                 listed = shorten(", ".join(map(repr, sorted(texts))), _MAX_QUOTED)
                 guesses.unanswered.append(
                     f"What does {field.name} mean for {name}? It is {listed}. If it says whether the call "
                     "changed something, give that as the result."
                 )
+
+
+def _are_lengths(name: str, texts: set[str], guesses: Guesses) -> bool:
+    """Return whether an insertion into a list, which cannot be refused, returns several positive numbers."""
+    function = guesses.meanings.get(name)
+    is_list = any(map(guesses.fit, ("queue", "deque", "stack")))
+    is_insertion = function is not None and function.result is ResultKind.ACKNOWLEDGEMENT
+    return (
+        is_list
+        and is_insertion
+        and all(text.isdecimal() and int(text) for text in texts)
+        and _have_no_gap(texts)
+    )
+
+
+def _have_no_gap(numbers: set[str]) -> bool:
+    return max(map(int, numbers)) <= 2 * len(numbers)
 
 
 def _check_amounts(guesses: Guesses, amounts: set[str], counts: set[str]) -> None:

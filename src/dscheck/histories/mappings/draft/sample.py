@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -19,7 +19,6 @@ from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.formats.columns.mapping import assign_roles
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 from dscheck.histories.mappings.splitting import split_fields
-from dscheck.histories.sources.files import read_head
 from dscheck.histories.sources.json_paths import find_items, list_record_paths
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 
@@ -27,7 +26,6 @@ MAX_WORDS: Final = 40
 """A field with more distinct texts holds no functions, events or outcomes."""
 URL: Final = re.compile(r"/|\b\w++://")
 """The start of a URL or a path."""
-_ARRAY: Final = re.compile(rb"\s*+\[\s*+[{\[]")
 _NUMBER_WITH_COMMA: Final = re.compile(r"[0-9]++(?:,([0-9]++))?+")
 _MAX_RECORDS: Final = 2_000
 _MAX_NAMES: Final = 80
@@ -48,6 +46,8 @@ class Field:
     """Whether it is a list of arguments, and so no value itself."""
     instant: tuple[str, str] | None = None
     """The names of its parts, if they are seconds and nanoseconds. Its cells are then nanoseconds."""
+    is_of_returns: bool = False
+    """Whether it is a word of the returns, whose place has another meaning in the invocations."""
 
     @cached_property
     def name(self) -> str:
@@ -90,6 +90,11 @@ class Field:
         numbers = [_NUMBER_WITH_COMMA.fullmatch(text) for text in self.texts if text]
         return all(numbers) and any(number and number[1] and len(number[1]) != 3 for number in numbers)
 
+    def replace_cells(self, cells: list[Any]) -> None:
+        self.cells = cells
+        for name in ("texts", "is_text", "has_decimal_commas"):
+            vars(self).pop(name, None)
+
     def at(self, rows: Iterable[int]) -> list[str]:
         """Return the texts of some records."""
         return [self.texts[row] for row in rows]
@@ -99,7 +104,8 @@ class Field:
         return sum(map(bool, self.at(rows))) / max(len(rows), 1)
 
     def is_part_of(self, other: Field) -> bool:
-        return self is not other and self.path[: len(other.path)] == other.path
+        is_same_side = self.is_of_returns == other.is_of_returns or self.path[:-1] != other.path[:-1]
+        return self is not other and self.path[: len(other.path)] == other.path and is_same_side
 
     def overlaps(self, other: Field) -> bool:
         """Return whether the two are the same, or one is a part of the other."""
@@ -113,12 +119,12 @@ class Sample(NamedTuple):
     records: str | None
     """The path of the records in the file's JSON values, if they are nested."""
     has_list_records: bool
-    has_lines: bool
-    """Whether the file has a line for each record, and is not a table."""
     has_levels: bool
     """Whether some field holds log levels."""
-    values: list[Any]
-    """The JSON values or records that it was taken from."""
+    is_from_logger: bool
+    """Whether it has lines with levels or of plain text. A logger stamps a record when it writes it."""
+    later: Callable[[], Iterator[Any]]
+    """Reads the records that are not in the sample."""
 
 
 def determines(texts: Sequence[str], others: Sequence[str]) -> bool:
@@ -128,24 +134,47 @@ def determines(texts: Sequence[str], others: Sequence[str]) -> bool:
 
 def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
     """Read the first records of the files. Raises HistoryError if there are none, or they are damaged."""
-    records: list[Any] = []
-    for path in paths:
-        log = RecordReader(str(path), path, options)
-        with closing(log.read()) as stream:  # type: ignore[type-var]
-            records += [record for _, record in islice(stream, max(_MAX_RECORDS // len(paths), 1))]
-    values = records
+    count = max(_MAX_RECORDS // len(paths), 1)
+    records = [record for path in paths for record in _iter_records(path, options, 0, count)]
     if nested_path := _find_nested_records(records):
-        items = (find_items(record, nested_path)[0] for record in records)
-        records = list(islice(chain.from_iterable(items), _MAX_RECORDS))
+        options = options._replace(records=nested_path)
+        records = [record for path in paths for record in _iter_records(path, options, 0, count)]
+    later = partial(_iter_later, paths, options, count)
     has_lists = all(type(record) is list for record in records)
     objects = [dict(enumerate(record)) if has_lists else record for record in records]
     objects = [one if type(one) is dict else {} for one in objects]
     if not any(objects):
         raise HistoryError("the file has no records with fields", file=paths[0])
     fields = list(_iter_fields(objects, ()))
-    has_lines = log.format != "table" and not nested_path and not _ARRAY.match(read_head(paths[0]))
-    has_levels = any({"info", "debug"} & {text.lower() for text in one.texts} for one in fields)
-    return Sample(fields, len(objects), nested_path, has_lists, has_lines, has_levels, values)
+    has_levels = any(map(_is_level, fields))
+    log = RecordReader(str(paths[0]), paths[0], options)
+    with closing(log.read()) as stream:  # type: ignore[type-var]
+        next(stream, None)
+    is_from_logger = log.format in ("text", "w3c") or (
+        has_levels and log.format != "table" and not nested_path
+    )
+    return Sample(fields, len(objects), nested_path, has_lists, has_levels, is_from_logger, later)
+
+
+def _is_level(field: Field) -> bool:
+    return "level" in field.words or not {"info", "debug"}.isdisjoint(map(str.lower, field.texts))
+
+
+def _iter_records(path: Path, options: ReadOptions, start: int, stop: int | None) -> Iterator[Any]:
+    with closing(RecordReader(str(path), path, options).read()) as stream:  # type: ignore[type-var]
+        yield from (record for _, record in islice(stream, start, stop))
+
+
+def _iter_later(paths: Sequence[Path], options: ReadOptions, start: int) -> Iterator[Any]:
+    for path in paths:
+        yield from _iter_records(path, options, start, None)
+
+
+def find_cell(record: Any, path: FieldPath) -> Any:
+    """Return the cell of a field in a record; None if it has none."""
+    for name in path:
+        record = (record if type(record) is dict else split_fields(record)).get(name)
+    return record
 
 
 def _find_nested_records(values: Sequence[Any]) -> str | None:

@@ -145,7 +145,7 @@ def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
 
 def parse_duration(field: Field, rows: Sequence[int]) -> Series | None:
     """Return the durations in a field, if they are texts such as 5ms, or numbers that may be durations."""
-    if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time", "argument"):
+    if field.share_filled(rows) < 0.5 or field.role not in (None, "duration", "time", "argument", "function"):
         return None
     texts = [text.replace(",", ".") if field.has_decimal_commas else text for text in field.at(rows)]
     if (numbers := _parse_numbers(texts)) is None:

@@ -20,7 +20,8 @@ from dscheck.histories.formats.columns.key_value.requests import parse_tag
 from dscheck.histories.formats.columns.status.meanings import Status, is_timeout_error, lookup_status
 from dscheck.histories.mappings.draft.guesses import Guesses, Statement, Store
 from dscheck.histories.mappings.draft.results import find_wrapped
-from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.sample import Field, determines
+from dscheck.histories.vocabulary import current_vocabulary
 from dscheck.specifications.meanings import match_functions, meanings
 
 
@@ -69,6 +70,7 @@ _ROLES: Final = {
 }
 _CONDITIONS: Final = ("if_absent", "if_present", "if_none_match", "if_value", "if_match")
 _LISTING_ROLES: Final = ("prefix", "limit", "keys", "more")
+_VERSION_ROLES: Final = ("version", "mod_revision", "revision")
 _PLAIN_FUNCTIONS: Final = ("get", "put", "cas", "delete")
 _MOSTLY: Final = 0.75
 _MAX_TTL_SECONDS: Final = 10**8
@@ -85,8 +87,10 @@ def find_store(plain: Guesses) -> Store | None:
         for text in dict.fromkeys(function.texts)
         if (command := _find_command(text, plain.function_names.get(text, "")))
     }
+    commands |= {text: "get" for text in commands if plain.function_names.get(text) == "get"}
     functions = {STORE_FUNCTIONS[command] for command in commands.values()} - {"watch"}
-    if "put" not in functions or not plain.meanings.keys() <= {plain.function_names.get(t) for t in commands}:
+    is_named = plain.datatype == "versioned-kv"
+    if not is_named and (plain.datatype or "put" not in functions):
         return None
     taken = [plain.roles[role] for role in ("function", "key", "process") if role in plain.roles]
     candidates = [one for one in plain.sample.fields if one.words and one not in taken]
@@ -94,6 +98,9 @@ def find_store(plain: Guesses) -> Store | None:
     if fields.get("version") in plain.results.values():  # a log without contents, whose ETags stand for them
         del fields["version"]
     _link_by_data(plain, fields)
+    has_others = not plain.meanings.keys() <= {plain.function_names.get(text) for text in commands}
+    if has_others and not is_named and "if_match" not in fields:
+        return None
     as_cas = [plain.condition.field] if plain.condition else list(plain.iter_value_fields())
     has_roles = any(
         role in fields and fields[role] not in as_cas for role in ("if_match", "if_present", "lease")
@@ -101,12 +108,13 @@ def find_store(plain: Guesses) -> Store | None:
     has_commands = not functions <= set(_PLAIN_FUNCTIONS) or any(
         command in (*CREATING_COMMANDS, *EXPIRING_COMMANDS) for command in commands.values()
     )
-    is_store = has_roles or has_commands or not fields.keys().isdisjoint(("version", "ttl"))
+    is_store = is_named or has_roles or has_commands or not fields.keys().isdisjoint(("version", "ttl"))
     return Store(commands, fields) if is_store else None
 
 
 def _find_command(text: str, name: str) -> str:
     """Return the command at the end of a text such as `kv.SetNX`, or else that of its plain function."""
+    text = current_vocabulary().functions.get(text.lower(), text)
     words = split_name(text[-80:])
     endings = (normalise_name(text), *("".join(words[start:]) for start in range(len(words)) if name))
     synonyms = (one.name for one in match_functions([text], "versioned-kv").values())
@@ -121,7 +129,7 @@ def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str
         is_ttl = field.role == "ttl" or "ttl" in field.words or name in ("ex", "px")
         role = "ttl" if is_ttl else STORE_ROLE_BY_HEADER.get(name, "")
         texts = set(field.texts) - {""}
-        is_version = role in ("version", "mod_revision", "revision")
+        is_version = role in _VERSION_ROLES
         is_setting = is_version and len(texts) == 1 and all(field.texts)  # as the version of the program
         if texts and not is_setting and (has_listings or role not in _LISTING_ROLES):
             fields.setdefault(role, field)
@@ -146,12 +154,27 @@ def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
             continue
         for version in [fields["version"]] if "version" in fields else free:
             versions = set(map(_strip, version.at(plain.returns))) - {""}
-            is_version = version is not condition and not versions <= FLAG_CELLS.keys() and len(versions) > 1
-            if is_version and _holds_mostly(text in versions for text in expected):
+            is_flag = {text.lower() for text in versions} <= FLAG_CELLS.keys()
+            is_version = version is not condition and not is_flag and not _repeats_role(version, plain)
+            if is_version and len(versions) > 1 and _holds_mostly(text in versions for text in expected):
                 if fields.get("if_value") is condition:
                     del fields["if_value"]
                 fields |= {"if_match": condition, "version": version}
                 return
+
+
+def _repeats_role(field: Field, plain: Guesses) -> bool:
+    """Return whether the field is constant for each key or for each client, as no version is."""
+    calls = [(call, end) for _, call, end in plain.iter_operations() if field.texts[end]]
+    texts = [field.texts[end] for _, end in calls]
+    owners = (
+        plain.roles[role].at(call for call, _ in calls) for role in ("key", "process") if role in plain.roles
+    )
+    return any(2 * len(set(one)) < len(one) and determines(one, texts) for one in owners)
+
+
+def is_version_name(field: Field) -> bool:
+    return STORE_ROLE_BY_HEADER.get(_simplify_name(field)) in _VERSION_ROLES
 
 
 def _simplify_name(field: Field) -> str:
@@ -215,10 +238,17 @@ class _Explanation:
             meaning, functions, code = _ROLES[role]
             is_confirmed = role in checks and checks[role](field)
             is_certain = is_confirmed and self._is_only_of(field, functions)
-            self._add(field, functions, code, "" if is_certain else f"Is {field.name} {meaning}?")
+            question = f"Is {field.name} {meaning}?{self._describe_odd_versions(role)}"
+            self._add(field, functions, code, "" if is_certain else question)
         self._explain_commands()
         self._check_refusals()
         self._ask_about_other_fields()
+
+    def _describe_odd_versions(self, role: str) -> str:
+        """Name the expected versions that often stand for another condition."""
+        texts = set(self._fields[role].texts) & {"0", "-1"} if role == "if_match" else ()
+        advice = 'give argument[\'if_absent\'] = True for "only if absent", and nothing for "any version"'
+        return f" If {' or '.join(sorted(texts))} is no version, {advice}." if texts else ""
 
     def _add(self, field: Field, functions: Sequence[str], code: str, question: str) -> None:
         used = tuple(name for name in functions if name in self._guesses.function_names.values())

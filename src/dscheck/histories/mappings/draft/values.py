@@ -8,6 +8,7 @@ from itertools import product
 from typing import Final
 
 from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.commands import RESULT_MARKS
 from dscheck.common.lexicon.errors import ERROR_TEXT
 from dscheck.common.lexicon.headers import (
     AMOUNT_WORDS,
@@ -27,7 +28,7 @@ from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 Candidates = dict[Field, set[str]]
 """Some fields, each with its values."""
 
-_FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
+FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
 _FLAGS: Final = FLAG_CELLS.keys() - {"yes", "no"}
 _NUMBER: Final = re.compile(r"-?[0-9.]+")
 _SEVERAL: Final = 3
@@ -127,6 +128,8 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
         is_evident = len(repeated) >= _SEVERAL or (repeated and len(set(values)) == len(values))
         question = f"Is {written.name} the value that is written, and {read.name} the one that is read?"
         guesses.add_question(question, is_evident=bool(is_evident))
+    if is_counter and read:
+        _check_count(operations, read)
     for name, function in guesses.meanings.items():
         if _returns_value(function) and read is not None:
             guesses.results[name] = read
@@ -134,6 +137,24 @@ def _guess_arguments_and_results(operations: _Operations) -> None:
             guesses.arguments[name] = written
     for name, function in guesses.meanings.items():
         _guess_own_values(operations, name, function)
+
+
+def _check_count(operations: _Operations, count: Field) -> None:
+    """Ask if reads fill another field too, or this one never varies. No written value confirms a count."""
+    guesses, reads = operations.guesses, operations.reads
+    values = set(collect_values(count, reads))
+    rivals = [
+        field.name
+        for field, others in _list_candidates(operations)[1].items()
+        if not field.overlaps(count)
+        and len(others) > len(values)
+        and all(map(_NUMBER.fullmatch, others))
+        and not any(field.at(row for row in reads if not count.texts[row]))
+    ]
+    is_amount = bool(count.words & AMOUNT_WORDS - {"value"})
+    if (is_amount and rivals) or (len(values) == 1 and len(reads) >= _SEVERAL):
+        other = f", or is it {rivals[0]}" if rivals else ""
+        guesses.unanswered.append(f"Is {count.name} the count that a read returns{other}?")
 
 
 def collect_values(field: Field, rows: Sequence[int]) -> list[str]:
@@ -257,7 +278,7 @@ def _guess_own_values(operations: _Operations, name: str, function: Function) ->
         guesses.arguments[name] = argument
     elif function.needs_argument:
         guesses.unanswered.append(f"Which field is the argument of {name}? None was recognised.")
-    if function.result in _FLAG_KINDS or (function.needs_result and name not in guesses.results):
+    if function.result in FLAG_KINDS or (function.needs_result and name not in guesses.results):
         _guess_flag(operations, name, function)
     if function.needs_result and name not in guesses.results:
         guesses.unanswered.append(f"Which field is the result of {name}? None was recognised.")
@@ -308,12 +329,15 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     ]
     argument = guesses.arguments.get(name)
     operands = argument if isinstance(argument, tuple) else ()
-    for field in (*shared, *named, *operations.list_own_fields(function, guesses.returns)):
+    own = operations.list_own_fields(function, guesses.returns)
+    others = guesses.list_free() if function.result is ResultKind.BOOLEAN else []  # which it cannot lack
+    for field in (*shared, *named, *own, *others):
         texts = {text.lower() for text in field.at(returns)} - {""}
         if texts and texts <= _FLAGS and field not in operands:
             guesses.results[name] = field
             if field.role != "result":
-                guesses.questions.append(f"Is {field.name} the result of {name}?")
+                is_evident = field in (*shared, *named, *own) or bool(field.words & RESULT_MARKS)
+                guesses.add_question(f"Is {field.name} the result of {name}?", is_evident=is_evident)
             return
 
 

@@ -20,9 +20,9 @@ FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
 _RESERVED_NAMES: Final = (
     "record function argument result status message field fields mapping fields_of parse_value parse "
-    "read_record all str int float cell calls parse_tag is_true"
+    "read_record all str int float cell calls parse_tag is_true events"
 )
-_OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration")
+_OP_ROLES: Final = ("process", "key", "transaction", "micro", "invoked", "returned", "duration", "id")
 _HELPERS: Final = {
     "parse_tag": """parse_value(str(cell).strip('"'))""",
     "is_true": 'str(cell).lower() not in ("0", "false", "f", "no")',
@@ -83,7 +83,7 @@ class _Writer:
     def write(self) -> str:
         # The body comes first, since writing it adds variables and questions.
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
-        has_notes = self._guesses.store and "event" in self._roles
+        has_notes = "event" in self._roles
         code = [
             *self._iter_definitions(),
             "",
@@ -99,7 +99,8 @@ class _Writer:
     def _write_decorator(self) -> str:
         guesses = self._guesses
         options = [f"records={_quote(guesses.sample.records)}"] if guesses.sample.records else []
-        settings = (guesses.store.options if guesses.store else {}) | guesses.units
+        settings = {"datatype": guesses.datatype} if guesses.datatype else {}
+        settings |= (guesses.store.options if guesses.store else {}) | guesses.units
         options += [f"{name}={_quote(value)}" for name, value in settings.items()]
         if copies := [field.name for field in guesses.copies if self._is_listed(field)]:
             options.append(f"ignore={_quote_all(copies)}")
@@ -121,7 +122,7 @@ class _Writer:
             for field in self._guesses.sample.fields
             if field.path[:-1] in self._variables
             and field.path not in self._variables
-            and field not in self._used
+            and all(field.path != one.path for one in self._used)
             and field not in self._guesses.copies
         ]
 
@@ -144,13 +145,18 @@ class _Writer:
             yield from ("SKIPPED = [", *(f"    {_quote(text)}," for text in texts), "]", "")
         if self._guesses.outcomes:
             yield "# ok; fail (no effect); unknown (may have taken effect); absent (nothing was found)."
-            yield '# With "failure" the history must pass both as fail and as unknown.'
+            yield '# "failure" must pass both as fail and as unknown; "false" also as absent.'
             if self._guesses.store or self._guesses.condition or "cas" in self._guesses.meanings:
-                yield '# A write whose condition was false is "ok", and its result is False.'
+                yield '# A write whose condition was false is "refused".'
             yield "OUTCOMES = {"
             yield from (
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
             )
+            yield from ("}", "")
+        if flags := self._guesses.flags:
+            yield "# Whether a call with this result succeeded, found its element, or changed something."
+            yield "RESULTS = {"
+            yield from (f"    {_quote(text)}: {meant}," for text, meant in flags.items())
             yield from ("}", "")
         if reply := self._guesses.reply:
             yield from (f"FAILURES = {_quote_all(reply.failures)}", "")
@@ -279,16 +285,23 @@ class _Writer:
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()
-        if store := self._guesses.store:
-            yield from self._iter_store_argument(store)
-            yield from self._iter_store_result(store)
-        else:
-            yield from self._iter_values("argument", self._guesses.arguments)
-            yield from self._iter_values("result", self._guesses.results)
-            yield from self._iter_other_results()
-            yield from self._iter_condition()
+        yield from self._iter_argument()
+        yield from self._iter_result()
+        yield from self._iter_condition()
         keywords = [*self._list_keywords(_OP_ROLES), *self._list_outcome()]
         yield from _format_call("Op", [self._write_function(), "argument", "result", *keywords])
+
+    def _iter_argument(self) -> Iterator[str]:
+        if store := self._guesses.store:
+            return self._iter_store_argument(store)
+        return self._iter_values("argument", self._guesses.arguments)
+
+    def _iter_result(self) -> Iterator[str]:
+        if store := self._guesses.store:
+            yield from self._iter_store_result(store)
+        else:
+            yield from self._iter_values("result", self._guesses.results)
+            yield from self._iter_other_results()
 
     def _write_function(self) -> str:
         """Return the code for the function of an operation. In a store, `head` is a `get` without a value."""
@@ -336,6 +349,9 @@ class _Writer:
             pair = f"(message[{_quote(messages.offset)}], message[{_quote(messages.value)}])"
             yield 'if function == "poll" and result is not None:'
             yield f"    result = [{pair} for message in result]"
+        if names := self._guesses.flag_functions:
+            yield f"if function in {_quote_all(names)}:"
+            yield "    result = RESULTS.get(str(result), result)"
         if self._guesses.has_only_existence:
             yield 'if function == "contains":'
             yield "    result = True  # unless the outcome is that nothing was found"
@@ -352,27 +368,28 @@ class _Writer:
 
     def _iter_events(self) -> Iterator[str]:
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
-        results = [*guesses.results.values()]
-        yield f"if {self._write_text(self._roles['event'])} in {_quote_all(guesses.return_words)}:"
-        if store := guesses.store:
-            yield f"    function = calls[{self._write_link()}]"
-            yield from (f"    {line}" for line in self._iter_store_result(store))
-            result = "result"
-        else:
-            result = self._write_value(max(results, key=results.count)) if results else "None"
-        keywords = [*self._list_keywords(shared), *self._list_outcome()]
-        yield from (f"    {line}" for line in _format_call("Return", [result, *keywords]))
+        event, link = self._write_text(self._roles["event"]), self._write_link()
+        yield f"if {event} in {_quote_all(guesses.return_words)}:"
+        yield f"    function = calls.pop({link}, None)"
+        yield from (f"    {line}" for line in self._iter_result())
+        is_anonymous = "process" in self._roles and self._roles["process"].share_filled(guesses.returns) < 1
+        keywords = [*self._list_keywords(shared[1:] if is_anonymous else shared), *self._list_outcome()]
+        yield from (f"    {line}" for line in _format_call("Return", ["result", *keywords]))
         yield from self._iter_function()
         if all(guesses.call_words):
-            yield f"if {self._write_text(self._roles['event'])} not in {_quote_all(guesses.call_words)}:"
+            yield f"if {event} not in {_quote_all(guesses.call_words)}:"
             yield "    return None  # neither an invocation nor a return"
-        if store:
-            yield f"calls[{self._write_link()}] = function"
-            yield from self._iter_store_argument(store)
-        else:
-            yield from self._iter_values("argument", guesses.arguments)
-        keywords = self._list_keywords(("key", *shared))
-        yield from _format_call("Invoke", [self._write_function(), "argument", *keywords])
+        yield from self._iter_argument()
+        call = _format_call(
+            "Invoke", [self._write_function(), "argument", *self._list_keywords(("key", *shared))]
+        )
+        if guesses.has_lost_returns:
+            lost = ", ".join([*self._list_keywords(("process", "time")), 'outcome="unknown"'])
+            yield "# the client's previous call may have no record of a return"
+            yield f"events = [Return({lost})] if {link} in calls else []"
+            call = [call[0].replace("return ", "return events + ["), *call[1:-1], ")]"]
+        yield f"calls[{link}] = function"
+        yield from call
 
     def _write_link(self) -> str:
         """Return the code for the field that pairs an invocation with its return."""

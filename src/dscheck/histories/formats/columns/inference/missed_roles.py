@@ -13,8 +13,9 @@ import numpy as np
 
 from dscheck.common.formatting import join_with_and
 from dscheck.common.lexicon.cells import FLAG_CELLS
-from dscheck.common.lexicon.commands import TRANSACTION_MARKERS
+from dscheck.common.lexicon.commands import STORE_FUNCTIONS, TRANSACTION_MARKERS
 from dscheck.common.lexicon.headers import ATTRIBUTE_WORDS, POSSIBLE_KEY_WORDS, SCOPE_WORDS, TRANSACTION_WORDS
+from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.formats.columns.cells import is_fraction
 from dscheck.histories.formats.columns.fields import Field, check_rows, count_groups
@@ -25,8 +26,9 @@ from dscheck.histories.formats.columns.status.meanings import lookup_status
 from dscheck.histories.formats.columns.table import COLUMNS_FIX, Table
 from dscheck.histories.sources.column import Mask
 from dscheck.histories.values import NIL, Values
+from dscheck.histories.vocabulary import has_own_functions
 from dscheck.specifications.functions import ArgumentKind
-from dscheck.specifications.meanings import declared_functions
+from dscheck.specifications.meanings import declared_functions, possible_meanings
 
 _KEYLESS_TYPES: Final = ("cas-register", "mutex", "set", "queue", "stack", "counter", "append-list")
 """Each function of these data types acts on one object, which needs no key if it is the only one."""
@@ -40,7 +42,10 @@ _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.TRANSFER,
 }
 _SAMPLE_ROWS: Final = 100
+_MANY_ROWS: Final = 8
 _MAX_FUNCTIONS: Final = 1000
+_MAX_RENAMED: Final = 10
+"""With more unknown names, the column is probably not the function."""
 
 
 def check_needed_roles(table: Table, kind: RowKind) -> None:
@@ -68,6 +73,21 @@ def check_needed_roles(table: Table, kind: RowKind) -> None:
     if len(table.calls.names.distinct) > _MAX_FUNCTIONS:
         problem = f"the function column has more than {_MAX_FUNCTIONS:,} distinct values"
         raise HistoryError(problem, fix=COLUMNS_FIX)
+
+
+def iter_function_questions(table: Table) -> Iterator[HistoryError]:
+    """Ask about the functions that no built-in data type has, which only the check would reject."""
+    if not table.has("function") or has_own_functions.get() is not False:
+        return
+    unknown = [
+        name
+        for name in table.calls.names.distinct
+        if name and not possible_meanings(name) and normalise_name(name) not in STORE_FUNCTIONS
+    ]
+    if 0 < len(unknown) <= _MAX_RENAMED and not set(unknown) & TRANSACTION_MARKERS.keys():
+        pairs = ",".join(f"{name}=..." for name in unknown)
+        fix = f"rename them with {{functions={pairs}}}, unless the data type is your own"
+        yield HistoryError(f"no built-in data type has the functions {join_with_and(unknown)}", fix=fix)
 
 
 def check_thread_id(table: Table) -> None:
@@ -112,6 +132,13 @@ def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[His
 def _iter_scope_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
     """Ask about each column such as `tenant` that differs between rows with the same key."""
     key = table.fields["key"]
+    if len(key.cells.distinct) == len(table.lines) >= _MANY_ROWS:  # as an idempotency key
+        shared = (one for one in unused if len(one.cells.distinct) <= len(table.lines) / 2)
+        if other := next((one for one in shared if is_key_header(one.names)), None):
+            fix = f"use {{columns=key={other.header}}} or {{columns=key={key.header}}}"
+            yield HistoryError(
+                f"no two rows have the same {key.header}, so {other.header!r} may be the key", fix=fix
+            )
     for column in unused:
         if column.names & _SCOPES and column.names - {"id", "name"} <= _SCOPES:
             if any(map(is_fraction, column.cells[:_SAMPLE_ROWS].distinct)):  # a measure, like the time in db

@@ -40,6 +40,9 @@ class Questions:
     def __init__(self) -> None:
         self._open: list[HistoryError] = []
 
+    def __bool__(self) -> bool:
+        return bool(self._open)
+
     def add(self, questions: Iterable[HistoryError]) -> None:
         self._open.extend(questions)
 

@@ -86,6 +86,7 @@ def infer_schema(table: Table) -> Schema:
     is_call = np.ones(len(table.lines), np.bool_)
     if table.has("event"):
         is_call = table.fields["event"].words.map(CALL_EVENTS.__contains__, np.bool_)
+        table = _fill_returns(table, is_call)
     _check_rows(table, kind, unused, is_call, questions)
     with questions.collect():
         statuses, status_guesses = parse_statuses(table)
@@ -93,6 +94,8 @@ def infer_schema(table: Table) -> Schema:
             words = events.with_cells(events.words)
             parsed = Column.of(words.parse_distinct(parse_event)).take(words.cells.codes)
             statuses = combine(_merge_event, statuses, parsed)
+    if questions and kind is not RowKind.STEP and not table.is_exact:
+        questions.add(missed_roles.iter_function_questions(table))
     questions.raise_any()
     if kind is RowKind.OPERATION:
         statuses = mark_unstated(table, statuses, is_call if intervals is None else intervals[1] != NEVER)
@@ -130,6 +133,17 @@ def _infer_roles(table: Table, questions: Questions) -> Table:
         if column.header in ("final", "final_read") and column.vocabulary <= FLAG_CELLS.keys():
             return table.with_role("final", index)
     return table
+
+
+def _fill_returns(table: Table, is_call: Mask) -> Table:
+    """Give any process to the returns without one, if ids pair them. Only that of the call counts."""
+    if not table.has("call", "process") or not is_call.any():
+        return table
+    cells = table.fields["process"].cells
+    is_anonymous = cells.mark_empty() & ~is_call
+    if not is_anonymous.any():
+        return table
+    return table.with_cells({"process": cells.replace(is_anonymous, cells[int(np.argmax(is_call))])})
 
 
 def _list_used_roles(table: Table, kind: RowKind) -> set[str]:

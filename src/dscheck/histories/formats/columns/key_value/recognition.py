@@ -10,6 +10,7 @@ import numpy as np
 
 from dscheck.common.account import Guess, Omission
 from dscheck.common.lexicon.commands import CREATING_COMMANDS, STORE_COMMANDS, STORE_FUNCTIONS
+from dscheck.common.lexicon.headers import RANGE_WORDS
 from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.common.lexicon.words import normalise_name
 from dscheck.histories.errors import HistoryError
@@ -30,7 +31,7 @@ from dscheck.histories.formats.columns.status.refusals import with_conditions
 from dscheck.histories.formats.columns.status.resolution import Evidence, OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NEVER
-from dscheck.histories.sources.column import Column
+from dscheck.histories.sources.column import Column, Mask
 from dscheck.specifications.meanings import fit_one_type
 from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
@@ -84,6 +85,8 @@ def recognise(table: Table) -> Recognised | None:
     Raises HistoryError if it has, but is not understood.
     """
     commands = table.calls.names.recode(normalise_name)
+    if "range" in commands.distinct and _has_only_single_keys(table, commands.map("range".__eq__, np.bool_)):
+        commands = commands.recode(lambda name: "get" if name == "range" else name)
     unknown = sorted(set(commands.distinct) - STORE_FUNCTIONS.keys() - {""})
     is_named = any(map(table.named.get, STORE_ROLES))
     if not table.has("function", "key") or table.has("micro"):
@@ -157,6 +160,14 @@ def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[st
     blank = Column.repeat(None, len(table.lines))
     columns = [blank if column.header in flags else column.cells for column in table.all_fields]
     return replace(table, columns=columns).without(*STORE_ROLES)
+
+
+def _has_only_single_keys(table: Table, rows: Mask) -> bool:
+    """Return whether these rows have a key and may have a value, but no list, prefix, limit or end."""
+    columns = [column for column in table.all_fields if column.filled[rows].any()]
+    has_bounds = any(column.names & RANGE_WORDS for column in columns)
+    has_values = any(map(table.has, ("result", "value")))
+    return has_values and table.has("key") and bool(table.fields["key"].filled[rows].all()) and not has_bounds
 
 
 def separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:

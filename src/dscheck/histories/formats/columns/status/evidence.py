@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -13,7 +14,7 @@ from typing import Any, Final
 import numpy as np
 
 from dscheck.common.account import Guess
-from dscheck.common.lexicon.cells import FLAG_CELLS
+from dscheck.common.lexicon.cells import FLAG_CELLS, NULL_PATTERN
 from dscheck.common.lexicon.errors import ERROR_TEXT, PLAINLY_MISSING, REFUSAL
 from dscheck.common.lexicon.headers import MESSAGE_WORDS, PRESENCE_WORDS, QUANTITY_WORDS
 from dscheck.common.lexicon.outcomes import (
@@ -40,6 +41,7 @@ from dscheck.histories.formats.columns.status.meanings import (
     find_errors_among_results,
     is_code_header,
     is_timeout_error,
+    is_unknown_error,
     lookup_declared,
     lookup_status,
 )
@@ -49,6 +51,7 @@ from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.not_found import is_not_found_error
 from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
+from dscheck.specifications.functions import ResultKind
 
 _SQLSTATE_OK: Final = "00000"
 _HTTP_CODES: Final = {str(code.value) for code in HTTPStatus}
@@ -114,7 +117,7 @@ def parse_statuses(table: Table) -> tuple[Column, list[Guess]]:
         statuses = column.words.recode(meanings.get)
         obvious = {"ok", "fail", "info", *declared}
         if table.is_exact:
-            obvious |= {"unknown", "absent"}
+            obvious |= {"unknown", "absent", "refused"}
         guessed = {word: status for word, status in meanings.items() if status and word not in obvious}
         guesses = [Guess(f"{column.header} {word}", status.value) for word, status in guessed.items()]
     for column in table.error_fields:
@@ -136,12 +139,15 @@ def mark_unstated(table: Table, statuses: Column, returned: Mask) -> Column:
 
 
 def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | None]:
-    others = column.with_cells(column.words.recode(lambda word: "" if lookup_declared(word) else word))
+    def lookup_given(word: str) -> Status | None:
+        return lookup_declared(word) or (Status.REFUSED if table.is_exact and word == "refused" else None)
+
+    others = column.with_cells(column.words.recode(lambda word: "" if lookup_given(word) else word))
     read = _make_status_parser(table, others, is_named="outcome" in table.named)
     meanings, questions = {}, []
     for word, row in zip(column.words.distinct, column.words.first_rows.tolist(), strict=True):
         try:
-            meanings[word] = lookup_declared(word) or (read(word) if word else None)
+            meanings[word] = lookup_given(word) or (read(word) if word else None)
         except ValueError as error:
             questions.append(HistoryError(f"{column.header}: {error}", line=column.line(row)))
             if len(questions) == _MAX_UNKNOWN_WORDS:
@@ -244,7 +250,9 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     unused = [column for column in unused if not _is_measure(column)]
     suspected = Column.repeat(None, len(statuses))
     by_column = (_iter_suspected(table, column) for column in unused if "outcome" not in table.named)
-    for suggested in chain(*by_column, _iter_errors_in_results(table, statuses)):
+    for suggested in chain(
+        *by_column, _iter_errors_in_results(table, statuses), _iter_nulls_in_results(table)
+    ):
         suspected = combine(lambda earlier, later: earlier or later, suspected, suggested)
     # look for the reason of each row that may be unsuccessful, unless the user has declared its status
     rows = statuses.map(lambda status: status not in (None, Status.OK), np.bool_)
@@ -253,7 +261,33 @@ def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> 
     for selected, reasons in _iter_explanations(table, rows, unused):
         timed_out[selected] |= reasons == Status.UNKNOWN
         found_nothing[selected] |= reasons == Status.PERHAPS_NOT_FOUND
+    if rows.any() and not found_nothing.any():
+        found_nothing = _mark_possible_absences(table, statuses, rows)
     return with_possible_refusals(table, combine(Evidence, statuses, suspected, timed_out, found_nothing))
+
+
+def _mark_possible_absences(table: Table, statuses: Column, unsuccessful: Mask) -> Mask:
+    """Mark the reads whose error, such as `KeyVacant`, may be the system's own word for "not found".
+
+    That takes a log in which no read is known to have found nothing, and no plain write has that error.
+    """
+    marked = np.zeros_like(unsuccessful)
+    results, is_read = table.result_field, table.calls.mark(lambda function: function.may_find_nothing)
+    if results is None or Status.NOT_FOUND in statuses.distinct:
+        return marked
+    is_ok = statuses.map(lambda status: status in (None, Status.OK), np.bool_)
+    if (is_read & is_ok & ~results.filled).any():
+        return marked
+    is_write = table.calls.mark(lambda function: function.result is ResultKind.ACKNOWLEDGEMENT)
+    for column in table.error_fields:
+        rows, of_writes = is_read & unsuccessful & column.filled, set(column.words.take(is_write).distinct)
+        words = {
+            word
+            for word, count in Counter(column.words.take(rows)).items()
+            if word not in of_writes and is_unknown_error(word) and (count > 1 or not ERROR_TEXT.search(word))
+        }
+        marked |= rows & column.words.map(words.__contains__, np.bool_)
+    return marked
 
 
 def _iter_suspected(table: Table, column: Field) -> Iterator[Column]:
@@ -281,6 +315,21 @@ def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
     if errors := find_errors_among_results(results.words.take(rows).distinct if rows.any() else (), written):
         status = SuspectedStatus(results.header, Status.UNKNOWN, is_readable=False)
         rows &= results.words.map(set(errors).__contains__, np.bool_)
+        yield combine(lambda marked: status if marked else None, rows)
+
+
+def _iter_nulls_in_results(table: Table) -> Iterator[Column]:
+    """Suspect the reads whose result, such as `(none)`, looks like nil and is no value of a write."""
+    results, arguments = table.result_field, table.argument_field
+    if results is None or arguments is None or table.is_exact or str not in results.cells.types:
+        return
+    cells = (cell for cell in results.non_integers if isinstance(cell, str) and cell.endswith((")", ">")))
+    parse = table.syntax.make_parser("result")
+    if nulls := {cell for cell in cells if re.fullmatch(NULL_PATTERN, cell.lower()) and parse(cell)}:
+        reads = _mark_successful_reads(table)
+        nulls -= set(map(str, arguments.cells.take(~reads).distinct))
+        status = SuspectedStatus(results.header, Status.PERHAPS_NOT_FOUND, is_readable=False)
+        rows = reads & results.cells.map(lambda cell: isinstance(cell, str) and cell in nulls, np.bool_)
         yield combine(lambda marked: status if marked else None, rows)
 
 

@@ -1,0 +1,88 @@
+"""Guess what the reply to a change means: yes or no in a system's own words, or a counter's new count."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from dscheck.common.lexicon.cells import ALL_BOOLEANS, FLAG_CELLS
+from dscheck.common.lexicon.outcomes import OK_STATUSES, SUCCESS_WORDS
+from dscheck.histories.errors import shorten_input
+from dscheck.histories.mappings.draft.guesses import Guesses
+from dscheck.histories.mappings.draft.results import has_failed
+from dscheck.histories.mappings.draft.sample import Field
+from dscheck.histories.mappings.draft.values import FLAG_KINDS
+from dscheck.specifications.functions import ArgumentKind, ResultKind
+from dscheck.specifications.meanings import match_functions, meanings
+
+_MAX_FLAG_WORDS: Final = 4
+_MOSTLY: Final = 0.75
+_ENOUGH: Final = 8
+
+
+def guess_flags(guesses: Guesses) -> None:
+    """Give the meaning of results such as `t` and `busy`, for the functions that return true or false."""
+    if guesses.store is not None:
+        return
+    unclear = []
+    for name, field in guesses.results.items():
+        function = guesses.meanings[name]
+        if function.result not in FLAG_KINDS and function.name != "acquire":  # try_lock may return a token
+            continue
+        ends = (end for other, _, end in guesses.iter_operations() if other == name)
+        words = dict.fromkeys(filter(None, field.at(end for end in ends if not has_failed(guesses, end))))
+        if len(words) > _MAX_FLAG_WORDS or all(word in ALL_BOOLEANS or word.isdigit() for word in words):
+            continue
+        guesses.flag_functions.append(name)
+        for word in words:
+            is_success = word.lower() in OK_STATUSES | SUCCESS_WORDS
+            guesses.flags[word] = FLAG_CELLS.get(word.lower(), is_success or len(words) == 1)
+            if not (is_success or word.lower() in FLAG_CELLS):
+                unclear.append(word)
+    if unclear:
+        listed = shorten_input(", ".join(map(repr, dict.fromkeys(unclear))))
+        guesses.unanswered.append(f"What does the result {listed} mean? See RESULTS.")
+
+
+def guess_counts(guesses: Guesses) -> None:
+    """Name an increment `add_and_get` or `get_and_add`, if its replies are the counts after it or before."""
+    count = next(iter(guesses.results.values()), None)
+    functions = match_functions(guesses.function_names.values(), "counter")
+    if count is None or not guesses.fit("counter") or guesses.datatype not in (None, "counter"):
+        return
+    for name, function in functions.items():
+        amount = guesses.arguments.get(name)
+        is_increment = function.argument is ArgumentKind.AMOUNT and function.name != "dec"
+        if not is_increment or function.result is not ResultKind.ACKNOWLEDGEMENT:
+            continue
+        if isinstance(amount, Field) and (new := _choose_increment(guesses, name, amount, count)):
+            guesses.function_names = {
+                text: new if old == name else old for text, old in guesses.function_names.items()
+            }
+            guesses.arguments[new], guesses.results[new] = guesses.arguments.pop(name), count
+            guesses.datatype = "counter"
+            guesses.meanings = meanings(guesses.function_names.values(), "counter")
+            guesses.questions.append(f"Is {name} {new}? Its replies in {count.name} suggest that.")
+
+
+def _choose_increment(guesses: Guesses, name: str, amount: Field, count: Field) -> str:
+    """Return the function under which most replies continue another, and far more than under its rival."""
+    key = guesses.roles.get("key")
+    try:
+        calls = [
+            (key.texts[call] if key else "", int(amount.texts[call]), int(count.texts[end]))
+            for other, call, end in guesses.iter_operations()
+            if other == name and count.texts[end] and not has_failed(guesses, end)
+        ]
+    except ValueError:
+        return ""
+    replies = {(key, reply) for key, _, reply in calls}
+    continued = Counter(
+        {
+            function: sum((key, reply + sign * step) in replies for key, step, reply in calls)
+            for function, sign in (("add_and_get", -1), ("get_and_add", 1))
+        }
+    )
+    (best, most), (_, fewer) = continued.most_common()
+    is_clear = most >= max(_MOSTLY * len(calls), _ENOUGH) and fewer < _MOSTLY * most
+    return best if is_clear and amount is not count else ""
