@@ -170,7 +170,7 @@ UNKNOWN = {"type": "info"}
         # replicas may lag
         ("warning", "set", SEQUENTIAL, [call("add", 1), WAIT, final([]), final([1])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, final([]), final([1])]),
-        ("warning", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), final([1])]),
+        ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), final([1])]),
         ("lost", "set", SEQUENTIAL, [call("add", 1), KILL, call("add", 2), WAIT, final([1])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), WAIT, final([])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), call("add", 2), final([2])]),

@@ -55,6 +55,7 @@ class Faulty(Sqlite):
 
     offers = (*Sqlite.offers, "leases")
     outcome = "failed"
+    settle_seconds = 0
 
     def fails(self, function: str) -> bool:
         return False

@@ -7,7 +7,6 @@ import pytest
 from dscheck.common.options import OptionError
 from dscheck.harness.plan import MILLISECOND as MS
 from dscheck.harness.plan import CallStep
-from dscheck.simulation.clients import SKIPPED
 from dscheck.simulation.search.request import SimulationRequest
 from simulation.fake_machines import Echo, FakeHost, Json
 
@@ -31,7 +30,8 @@ def test_a_call_waits_for_a_client_and_is_skipped_after_a_second() -> None:
     calls = [CallStep(0, "n0", number) for number in range(20)]
     limited, unlimited = (FakeHost(Serial).run(*calls, nodes=1, concurrency=limit) for limit in (2, None))
     assert limited.outcomes["echo"] == {"ok": 5, "failed": 0, "unknown": 0}
-    assert limited.step_descriptions[5:] == [f"n0: {SKIPPED}"] * 15
+    assert limited.step_descriptions[5:] == ["n0: call (skipped: no client was idle)"] * 15
+    assert limited.skipped_calls == 15
     assert unlimited.outcomes["echo"]["unknown"]
 
 

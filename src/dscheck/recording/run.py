@@ -39,7 +39,7 @@ from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
 from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
 from dscheck.recording.real_clock import RealClock
-from dscheck.recording.systems import format_system_source
+from dscheck.recording.systems import SYSTEMS, format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
@@ -144,8 +144,7 @@ class Run:
                     "nodes": nodes,
                     "network": network.description,
                 }
-                consistency = self.workload.verify_level or database.consistency_names.get(database.level)
-                metadata |= {"level": database.level, "consistency": consistency}
+                metadata |= {"level": database.level, "consistency": self._get_promised_level(database)}
                 metadata |= {**self._describe_settings(), **outcome}
                 (folder / _METADATA_FILE).write_text(json.dumps(metadata, indent=2) + "\n", "utf-8")
         return folder / HISTORY_FILE
@@ -221,13 +220,23 @@ class Run:
     def _redact(self, text: str) -> str:
         return redact(text, [self.url])
 
+    def _get_promised_level(self, database: System) -> str | None:
+        return self.workload.verify_level or database.consistency_names.get(database.level)
+
+    def _may_lag(self, database: System) -> bool:
+        """Whether reads may be stale. A user's single node may have replicas or a cache behind it."""
+        if count_nodes(database) > 1:
+            return True
+        is_users = bool(self.url) or format_system_source(self.database) not in SYSTEMS
+        level = self._get_promised_level(database) or database.level
+        return is_users and level not in ("linearizable", "strict-serializable")
+
     def _build_header(self, database: System) -> dict[str, Any]:
         workload = self.workload
         header = workload._build_header(database, has_faults=bool(self.faults))
-        level = workload.verify_level or database.consistency_names.get(database.level)
         hints = {
             WHOLE_FINAL_READS: has_final_read(workload) and is_built_in(workload.finish),
-            "promised_level": level or f"{database.name}:{database.level}",
+            "promised_level": self._get_promised_level(database) or f"{database.name}:{database.level}",
         }
         return build_initial_header({**header, "hints": {**hints, **header.get("hints", {})}})
 
@@ -245,7 +254,7 @@ class Run:
             timeout=to_nanoseconds(timeout),
             has_final_read=has_final_read(self.workload),
             retry_interval=_RETRY_INTERVAL,
-            settle=to_nanoseconds(database.settle_seconds) if len(nodes.names) > 1 else None,
+            settle=to_nanoseconds(database.settle_seconds) if self._may_lag(database) else None,
         )
         harness, findings = Harness(Environment(clock, nodes, load), rules), list[Finding]()
         clock.check = load.raise_failure

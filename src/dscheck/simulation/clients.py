@@ -27,8 +27,6 @@ from dscheck.simulation.requests import Request, RequestLog
 from dscheck.simulation.rpc import TIMEOUT, Body, NodeSession, Reply, RpcError, quote
 from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
-SKIPPED: Final = "call (skipped: no client was idle)"
-"""The description of a step that never started."""
 _DEFAULT_TIMEOUT: Final = 5 * 10**9
 _MAX_QUEUE_TIME: Final = 10**9
 _VALUES_PER_STEP: Final = 10
@@ -134,6 +132,8 @@ class Clients:
         self.final_reads, self.requests = FinalReads(), RequestLog()
         self.descriptions: dict[int, str] = {}
         """The requests of each step, by its number."""
+        self.unstarted: set[int] = set()
+        """The numbers of the steps that are waiting for a client, or were skipped."""
         self._client_numbers, self._final_numbers = count(1), count(_FIRST_FINAL_STEP)
         self._last_number = 0
         self._queue = _StepQueue(node_names, concurrency)
@@ -163,7 +163,7 @@ class Clients:
 
     def start_step(self, node: str, number: int) -> None:
         """Start one `act` once a client is idle. Its random choices depend only on the seed and number."""
-        self.descriptions[number] = SKIPPED
+        self.unstarted.add(number)
         self._queue.add(_QueuedStep(self._now(), number, node))
         self._start_queued_steps()
 
@@ -193,7 +193,7 @@ class Clients:
             idle = self._idle_clients[step.node]
             client = idle.pop(0) if idle else self._create_client(step.node, {})
             self._last_number = step.number
-            self.descriptions.pop(step.number, None)
+            self.unstarted.discard(step.number)
             self._start(_Step(client, self._acquire_coroutine(), step.number, is_final=False))
 
     def _create_client(self, node: str, memory: dict[Any, Any]) -> _ClientState:

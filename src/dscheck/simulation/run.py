@@ -126,6 +126,9 @@ class _Execution:
             messages=world.network.messages,
             faults=self._nemesis.faults,
             step_descriptions=list(self._describe(plan.steps)),
+            skipped_calls=sum(
+                isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
+            ),
             log_chunks={name: list(node.log) for name, node in world.nodes.items()},
             files=files,
             failure=failure,
@@ -149,10 +152,12 @@ class _Execution:
         return Plan(self._plan.seed, tuple(sorted(steps, key=lambda step: step.time)))
 
     def _describe(self, steps: Sequence[Step]) -> Iterator[str]:
+        clients = self._world.clients
         injections = {injection.step: injection for injection in self._nemesis.injections}
         for step in steps:
             if isinstance(step, CallStep):
-                requests = self._world.clients.descriptions.get(step.number, "call (not reached)")
+                reason = "skipped: no client was idle" if step.number in clients.unstarted else "not reached"
+                requests = clients.descriptions.get(step.number, f"call ({reason})")
                 yield f"{step.node}: {requests}"
             else:
                 yield describe_injection(injections.get(step, Injection(step, 0)))

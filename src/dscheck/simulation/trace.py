@@ -63,6 +63,8 @@ class Run:
     faults: Sequence[Fault]
     step_descriptions: Sequence[str]
     """One for each step of the plan, without its time."""
+    skipped_calls: int = 0
+    """The number of the plan's calls that found no idle client."""
     log_chunks: Mapping[str, Sequence[Chunk]]
     """The end of each node's standard error."""
     files: Mapping[str, Mapping[str, bytes]]

@@ -134,14 +134,8 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
     overdue = list(finder.iter_losses(due))
     if lost := [loss for loss in overdue if loss.is_everywhere]:
         return Durability(_report(history, min(lost, key=lambda loss: len(loss.rows)), len(lost)))
-    # A mere lag explains a loss on some replicas without any fault, and that of the newest writes.
-    # A sum does not show whether they are the newest.
-    lagging = _find_position_before(history, _find_first_final_read(history), _SETTLE_NS)
-    if cells[0].is_sum:
-        lagging = NEVER
-    elif newest is not None:
-        lagging = max(lagging, int(history.invoked[newest]))
-    suspicious = [loss for loss in finder.iter_losses(lagging) if loss.is_everywhere]
+    # A write that some final read shows is accounted for, and a mere lag explains the others without a fault.
+    suspicious = [loss for loss in missing if loss.is_everywhere]
     if suspicious := suspicious or (overdue if history.events else []):
         return Durability(doubts=(*doubts, _doubt_loss(suspicious[0].sentence)))
     return Durability(doubts=doubts, warnings=(f"the final reads may be stale: {missing[0].sentence}",))
@@ -195,7 +189,10 @@ def _doubt_unread(cells: Sequence[Cell]) -> tuple[Doubt, ...]:
 
 
 def _doubt_loss(sentence: str) -> Doubt:
-    return Doubt(f"a write is lost or late: {sentence}", "record for longer")
+    return Doubt(
+        f"a write is lost or late: {sentence}",
+        "record for longer; if reads may lag, raise the system's `settle_seconds`",
+    )
 
 
 def _report(history: History, loss: Loss, count: int) -> LevelResult:

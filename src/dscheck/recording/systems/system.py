@@ -120,7 +120,7 @@ class System(ABC, metaclass=aliases.Overridable):
     election_seconds: ClassVar[float] = 2.0
     """The time that a cluster needs to replace a lost leader, and so the duration of each fault."""
     settle_seconds: ClassVar[float] = 1.0
-    """The time in which all replicas of a healthy, idle cluster catch up. The final reads wait for it."""
+    """The time in which all replicas of a healthy, idle system catch up. The final reads wait for it."""
     has_leader: bool = True
     """Whether a healthy system has exactly one leader. If not, a random node takes its place in faults."""
     advertises: ClassVar[bool] = False

@@ -17,7 +17,6 @@ from dscheck.common.report.tree import Fact
 from dscheck.harness.plan import MILLISECOND, CallStep
 from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL
-from dscheck.simulation.clients import SKIPPED
 from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.services import SERVICE_NAMES
 from dscheck.simulation.settings import Settings
@@ -52,7 +51,7 @@ class Statistics:
         run, counts = trial.run, cls()
         counts.outcomes.update({name: Counter(parts) for name, parts in run.outcomes.items()})
         counts.planned_calls = sum(isinstance(step, CallStep) for step in run.plan.steps)
-        counts.skipped_calls = sum(text.endswith(SKIPPED) for text in run.step_descriptions)
+        counts.skipped_calls = run.skipped_calls
         for fault in run.faults:
             for name in {fault.name, fault.kind}.intersection(run.settings.faults) or {fault.kind}:
                 counts.injected[name] += 1
