@@ -59,6 +59,8 @@ class Omission:
     ignored: bool = False
     """Whether it is left out on purpose: the user chose so, or it is no part of what such input claims, like
     the nemesis's events in a Jepsen history.  A strict account accepts no other omission."""
+    unit: str = field(default="", compare=False, repr=False)
+    """The singular noun, if `what` is only a count of these, so that counts add up.  It is not stored."""
 
     def __str__(self) -> str:
         return f"{self.what} ({self.reason})"
@@ -211,6 +213,8 @@ class Account:
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/account-json.md describes it."""
         data = {name: list(part) if isinstance(part, tuple) else part for name, part in asdict(self).items()}
+        for omission in data["left_out"]:
+            del omission["unit"]
         return data | {"untested": [{"reason": one.reason, "remedy": one.remedy} for one in self.untested]}
 
     @classmethod

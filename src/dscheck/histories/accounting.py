@@ -35,7 +35,7 @@ def count_omission(
     count: int, unit: str, reason: str, *, remedy: str = "", may_hide: bool = False, ignored: bool = False
 ) -> Omission:
     """Return the omission of `count` things; `unit` is a singular noun."""
-    return Omission(plural(count, unit), count, reason, remedy, may_hide, ignored)
+    return Omission(plural(count, unit), count, reason, remedy, may_hide, ignored, unit)
 
 
 def name_omission(

@@ -101,7 +101,8 @@ class Validation(Outcome):
         name = shorten(str(self.run), _MAX_WIDTH)
         if self.verdict is Verdict.HOLDS:
             return f"{name}: {plural(self.events, 'event')}"
-        return self.headline if self.headline.startswith(str(self.run)) else f"{name}: {self.headline}"
+        is_named_by_logs = self.logs == (self.run,)  # the headline begins with them
+        return self.headline if is_named_by_logs else f"{name}: {self.headline}"
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/mappings.md describes it."""

@@ -20,6 +20,7 @@ from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
+from dscheck.histories.accounting import count_omission
 from dscheck.trace_validation.inputs.time_stamps import MAX_DESCENTS
 from dscheck.trace_validation.inputs.time_zones import advise_zone
 from dscheck.trace_validation.semantics.liberties import Liberty, describe_liberties
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 Coverage = Mapping[str, Mapping[str, bool]]
 """For each kind of part of a model, and each name: whether the log has tested it."""
 
-COVERAGE_REASONS: Final = {
+_COVERAGE_REASONS: Final = {
     "step": "never taken",
     "variable": "never compared",
     "message field": "never compared",
@@ -61,7 +62,7 @@ def list_uncovered(coverage: Coverage) -> list[Omission]:
     """Return the parts of a model that were not tested. They raise no doubt: no log shows all of a model."""
     omissions = (
         _name_all(
-            kind, [name for name, is_covered in parts.items() if not is_covered], COVERAGE_REASONS[kind]
+            kind, [name for name, is_covered in parts.items() if not is_covered], _COVERAGE_REASONS[kind]
         )
         for kind, parts in coverage.items()
     )
@@ -72,7 +73,7 @@ def build_account(attempt: Attempt) -> Account:
     """Return the account of the run that got furthest."""
     request, passed_over = attempt.request, attempt.reader.passed_over
     omissions = [
-        Omission(plural(passed_over, "record"), passed_over, "passed over by the mapping", ignored=True),
+        count_omission(passed_over, "record", "passed over by the mapping", ignored=True),
         *_list_unused_fields(attempt),
         *(
             Omission(name, 1, FAILED_ADVISORY, f"see the violation with --property {name}")

@@ -14,7 +14,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.spelling import suggest
 from dscheck.common.verdict import Verdict
-from dscheck.trace_validation.following.accounting import COVERAGE_REASONS, list_uncovered
+from dscheck.trace_validation.following.accounting import list_uncovered
 from dscheck.trace_validation.following.attempt import describe_interrupt
 from dscheck.trace_validation.following.conclusion import describe_interruption
 from dscheck.trace_validation.following.follower import follow_logs
@@ -167,17 +167,15 @@ def _combine_runs(runs: Sequence[Validation], count: int, reading: Account, stop
 def _merge_omissions(runs: Sequence[Validation]) -> Iterator[Omission]:
     """Yield what the runs left out, apart from coverage. The same kind of line or record is added up."""
     merged: dict[tuple[str, str], Omission] = {}
-    for omission in (one for run in runs for one in run.account.left_out):
-        if omission.reason in COVERAGE_REASONS.values():
-            continue
-        amount, _, noun = omission.what.partition(" ")
-        if amount != f"{omission.count:,}" or " " in noun:  # not of the form "3 lines"
-            merged[omission.what, omission.reason] = omission
-            continue
-        noun = noun.removesuffix("s")
-        earlier = merged.get((noun, omission.reason))
-        total = omission.count + (earlier.count if earlier else 0)
-        merged[noun, omission.reason] = replace(omission, what=plural(total, noun), count=total)
+    for run in runs:
+        uncovered = list_uncovered(run.coverage)
+        for omission in (one for one in run.account.left_out if one not in uncovered):
+            kind = omission.unit or omission.what, omission.reason
+            if omission.unit and kind in merged:
+                total = merged[kind].count + omission.count
+                merged[kind] = replace(omission, what=plural(total, omission.unit), count=total)
+            else:
+                merged[kind] = omission
     yield from merged.values()
 
 
