@@ -731,6 +731,8 @@ class Reader:
             drained: None unless `drain` was called, in which case the columns are only a sample and
                 this is (remaining records, metadata, total operation count, whether a process moved
                 from one key to another at the same timestamp).
+            early_lines: Only after `drain`, and if there are any: the lines of the operations such as
+                [5, 9] that follow a later line's [5, 5].
         """
 
 @final

@@ -23,6 +23,17 @@ pub struct ProcessState {
     /// The end time and the key of its last drained operation.
     pub drained_end: i64,
     pub drained_key: i64,
+    /// Its last drained operation, if that is no instant.
+    pub lasting: Option<Lasting>,
+}
+
+/// An operation such as [5, 9]. A later line of its process may still have a call at [5, 5], which precedes it.
+#[derive(Clone, Copy)]
+pub struct Lasting {
+    pub begin: i64,
+    pub line: i64,
+    /// Whether the process is known to have ended a call at `begin`.
+    pub back_to_back: bool,
 }
 
 /// All processes of a history.
@@ -50,6 +61,7 @@ impl Processes {
             index: None,
             drained_end: i64::MIN,
             drained_key: NIL,
+            lasting: None,
         };
         let next = self.all.len() as u32 + 1;
         let (known, first) =

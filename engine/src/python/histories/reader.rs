@@ -133,12 +133,13 @@ impl Reader {
         check_memory(2 * stream.buffered_bytes() + stream.recorder.columns.size())?;
         let FormatOptions { jepsen, exact, .. } = stream.options;
         py.detach(|| stream.end()).map_err(to_python_error)?;
-        let (mut sample, mut drained) = (None, None);
+        let (mut sample, mut drained, mut early_lines) = (None, None, Vec::new());
         if let Some(mut drain) = self.drain.take() {
             let rest = drain.take(&mut stream.recorder, true).map_err(to_python_error)?;
             let metadata = drain.metadata(&stream.recorder);
             sample = Some(restore(&metadata, &drain.sample.records).0);
             drained = Some((rest, metadata, drain.operations, drain.has_ties));
+            early_lines = drain.early_lines;
         }
         let work = move || {
             let is_tagged = stream.has_key_tuples;
@@ -167,6 +168,9 @@ impl Reader {
         dict.set_item("echoed", echoed)?;
         dict.set_item("skipped", (skipped.fields, skipped.lines, skipped.events))?;
         dict.set_item("drained", drained)?;
+        if !early_lines.is_empty() {
+            dict.set_item("early_lines", early_lines)?;
+        }
         Ok(dict)
     }
 }

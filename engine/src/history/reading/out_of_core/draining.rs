@@ -5,6 +5,7 @@ use super::record::Record;
 use super::sample::Sample;
 use crate::history::reading::columns::NEVER;
 use crate::history::reading::error::{ReadError, show};
+use crate::history::reading::processes::Lasting;
 use crate::history::reading::recorder::{Order, Recorder};
 use crate::util::varint::write_varint;
 
@@ -18,6 +19,9 @@ pub struct Drain {
     /// Whether a process invoked an operation on a different key at the instant its previous operation
     /// returned.
     pub has_ties: bool,
+    /// The lines of the operations such as [5, 9] that follow a later line's [5, 5]. They are back to back,
+    /// but their records may have been written before that was known.
+    pub early_lines: Vec<i64>,
     notes: Vec<u8>,
     /// The row count after the last drain, and the size after the last pool compaction. To amortise their
     /// cost, the next drain waits until the row count has doubled, and the next compaction until the size
@@ -77,6 +81,12 @@ impl Drain {
         let end = columns.return_time[row];
         let key = columns.key[row];
         let state = recorder.processes.state_mut(columns.process[row]);
+        let is_instant = end == begin || end == NEVER;
+        if let Some(next) = state.lasting.as_mut().filter(|next| is_instant && next.begin == begin) {
+            self.has_ties |= key != state.drained_key;
+            self.early_lines.push(next.line);
+            return Ok(std::mem::replace(&mut next.back_to_back, true));
+        }
         let previous_end = state.drained_end;
         if begin < previous_end {
             let process_name = show(&columns.pool, columns.process[row]);
@@ -84,13 +94,14 @@ impl Drain {
                 "process {process_name} calls at {begin}, but its operation on an earlier line runs until {previous_end}"
             );
             let fix = "out-of-core checking needs the operations of each process in order: \
-                       sort them by call time, then by return time";
+                       sort them by call time";
             return Err(ReadError::line(columns.line[row] as u64, message).fix(fix));
         }
         let back_to_back = begin == previous_end;
         self.has_ties |= back_to_back && key != state.drained_key;
         state.drained_end = if end == NEVER { begin } else { end };
         state.drained_key = key;
+        state.lasting = (!is_instant).then_some(Lasting { begin, line: columns.line[row], back_to_back });
         Ok(back_to_back)
     }
 

@@ -6,7 +6,7 @@
 //! case, any recorded times follow at the end.
 
 use super::encoding::{Cursor, NOTHING, PAIR, write_bytes, write_interval, write_value};
-use crate::history::reading::columns::{Columns, FAIL, INFO, Note, OK};
+use crate::history::reading::columns::{Columns, FAIL, INFO, NEVER, Note, OK};
 use crate::history::reading::recorder::{Order, Recorder};
 use crate::util::varint::write_varint;
 
@@ -78,10 +78,10 @@ pub fn weight(bytes: &[u8]) -> usize {
     records(bytes).map(|record| record.weight()).sum()
 }
 
-/// Returns the records in invocation order.
+/// Returns the records in invocation order. At equal times, instants come first, as in `Recorder::finish`.
 pub fn sort_by_invocation(bytes: &[u8]) -> Vec<Record<'_>> {
     let mut all: Vec<_> = records(bytes).collect();
-    all.sort_by_key(|record| (record.begin, record.line));
+    all.sort_by_key(|record| (record.begin, record.begin < record.end && record.end != NEVER, record.line));
     all
 }
 
