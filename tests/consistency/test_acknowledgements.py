@@ -138,7 +138,7 @@ def test_reacquiring_is_undecided_unless_the_lock_type_is_named() -> None:
     history.outcome[3] = FAIL
     result = verify(history)
     assert result.verdict is Verdict.UNDECIDED
-    assert 'use model="reentrant-lock" if that is allowed, or else mutex' in str(result)
+    assert 'if it is one, use model="mutex"; if not, use model="reentrant-lock"' in str(result)
     assert verify(history, model="reentrant-lock").verdict is Verdict.HOLDS
     assert verify(history, model="mutex").verdict is Verdict.VIOLATED
     assert verify(contended).verdict is Verdict.VIOLATED, "no lock type lets process 1 acquire it"

@@ -14,6 +14,7 @@ from command import dscheck
 from consistency.test_alternatives import stale_reads
 from dscheck import Op, Verdict, fields_of, mapping, read, verify
 from dscheck.common.account import Omission
+from dscheck.consistency.checks import HistoryChecks
 from dscheck.histories.alternatives import forget_outcomes, with_doubts
 from dscheck.histories.history import Alternative
 from dscheck.specifications.functions import ResultKind, reader, writer
@@ -185,6 +186,44 @@ def test_a_map_with_a_ttl_may_be_the_argument_of_a_versioned_store():
     calls = [("put", "k", {"value": 1, "ttl": 60}, None), ("get", "k", None, 1)]
     assert "the guess that it is a kv" in verify_calls(calls, {}).sentence()
     assert verify_calls(calls, {}, model="versioned-kv").verdict is HOLDS
+
+
+def push_and_pop(singles, pairs):
+    """Return rows with elements that are alone in the collection, and then pairs that leave newest first."""
+    rows = [f"a,{op},s{at}" for at in range(singles) for op in ("push", "pop")]
+    for at in range(pairs):
+        rows += [f"a,push,old{at}", f"a,push,new{at}", f"a,pop,new{at}", f"a,pop,old{at}"]
+    return rows
+
+
+def test_a_shallow_queue_with_one_reordering_does_not_pass_as_a_stack(tmp_path):
+    assert follow_advice(write_table(tmp_path, "client,op,value", *push_and_pop(6, 1))) == [0, 1]
+
+
+@pytest.mark.parametrize(("singles", "pairs"), [(0, 1), (20, 3), (499, 3), (6, 0)])
+def test_a_guessed_stack_holds_if_it_clearly_is_one_or_if_a_queue_would(tmp_path, singles, pairs):
+    assert verify(write_table(tmp_path, "client,op,value", *push_and_pop(singles, pairs))).verdict is HOLDS
+
+
+@pytest.fixture
+def variants(monkeypatch):
+    """The interpretations that are checked after the first."""
+    checked, check = [], HistoryChecks.check_variant
+    monkeypatch.setattr(HistoryChecks, "check_variant", lambda *given: checked.append(given) or check(*given))
+    return checked
+
+
+def test_distinct_tags_of_digits_need_no_second_check(tmp_path, variants):
+    rows = [f"a,{op},k,v{at},{tag},200" for at, tag in enumerate((812, 456, 999)) for op in ("PUT", "GET")]
+    assert verify(write_table(tmp_path, "client,op,key,value,etag,status", *rows)).verdict is HOLDS
+    assert not variants
+
+
+@pytest.mark.parametrize(("reader", "count"), [("a", 0), ("b", 1)])
+def test_missing_writes_cost_only_the_checks_that_they_need(tmp_path, variants, reader, count):
+    rows = ("a,put,j,u", "a,put,k,v", "a,put,k,w", f"{reader},get,k,v")
+    assert verify(write_table(tmp_path, "client,op,key,value", *rows), initial="unknown").verdict is VIOLATED
+    assert len(variants) == count
 
 
 def test_a_counter_may_restart_after_a_deletion(tmp_path):

@@ -8,10 +8,12 @@ from typing import Any
 
 import pytest
 
+from consistency.test_out_of_core import verify_partitioned
 from dscheck import Builder, Op, Verdict, mapping, read, verify
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import History
 from dscheck.histories.validation import validate
+from dscheck.histories.writing import write
 
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 Call = tuple[str, Any, int, int | None]
@@ -99,7 +101,54 @@ def test_lines_order_instants_only_if_they_are_in_time_order(source: str, tmp_pa
     assert newest_first.verdict is UNDECIDED
     assert "list the calls of each process in the order" in str(newest_first)
     assert verify(read_calls(tmp_path, source, *calls)).verdict is HOLDS
-    assert verify(read_calls(tmp_path, source, calls[0], calls[2], calls[1])).verdict is VIOLATED
+    swapped = read_calls(tmp_path, source, calls[0], calls[2], calls[1])
+    assert verify(swapped).verdict is (VIOLATED if source == "jsonl" else UNDECIDED)
+    assert verify(swapped, allow_vacuous=True).verdict is VIOLATED
+
+
+def test_a_violation_in_every_order_of_the_instants_stands(tmp_path: Path) -> None:
+    calls: list[Call] = [("write", 1, 1, 2), ("read", 3, 5, 5), ("write", 2, 5, 5), ("write", 3, 5, 5)]
+    assert verify(read_calls(tmp_path, "csv", *calls, ("read", 2, 6, 7))).verdict is UNDECIDED
+    stale = verify(read_calls(tmp_path, "csv", *calls, ("read", 1, 6, 7)))
+    [anomaly] = stale.level_result("linearizable").anomalies
+    assert 4 in anomaly.witness.operations
+
+
+def test_a_conversion_keeps_the_order_of_instants_open(tmp_path: Path) -> None:
+    write(read_calls(tmp_path, "csv", ("read", 2, 5, 5), ("write", 2, 5, 5)), tmp_path / "converted.jsonl")
+    assert verify(tmp_path / "converted.jsonl").verdict is UNDECIDED
+
+
+def test_an_owner_keeps_its_lock_in_any_order_of_instants(tmp_path: Path) -> None:
+    history = read_calls(tmp_path, "csv", ("release", None, 5, 5), ("acquire", None, 5, 5))
+    assert verify(history, model="owned-lock").verdict is UNDECIDED
+
+
+@pytest.mark.parametrize(
+    ("calls", "verdict"),
+    [
+        ([(0, "x", "read", 1, 5, 9), (0, "x", "write", 1, 5, 5)], HOLDS),
+        ([(0, "x", "read", None, 5, 9), (0, "x", "write", 1, 5, 5)], VIOLATED),
+        ([(0, "y", "read", None, 5, 9), (0, "x", "read", 1, 5, 5), (0, "x", "write", 1, 5, 5)], UNDECIDED),
+        # each key alone is linearizable, but only if a read begins before the write of its process
+        (
+            [
+                *((0, "y", "read", None, 5, 9), (0, "x", "write", 1, 5, 5)),
+                *((1, "x", "read", None, 5, 9), (1, "y", "write", 1, 5, 5)),
+            ],
+            UNDECIDED,
+        ),
+    ],
+)
+def test_partitions_put_an_instant_first(calls: list[Any], verdict: Verdict, tmp_path: Path) -> None:
+    records = (
+        {"process": process, "key": key, "f": f, "call": start, "return": end}
+        | {"result" if f == "read" else "argument": value}
+        for process, key, f, value, start, end in calls
+    )
+    path = tmp_path / "run.jsonl"
+    path.write_text("".join(f"{json.dumps(record)}\n" for record in records))
+    assert verify_partitioned(path, 1).verdict is verdict
 
 
 def test_a_client_that_pipelines_keeps_its_calls_concurrent(tmp_path: Path) -> None:

@@ -60,16 +60,28 @@ def _iter_groups(readings: Sequence[Reading]) -> Iterator[Sequence[Reading]]:
 
 
 def _check_group(
-    state: Interpretation, group: Sequence[Reading], check: Check
+    state: Interpretation, group: Sequence[Reading], check: Check, violated: Sequence[LevelResult] = ()
 ) -> list[tuple[Interpretation, LevelResult]] | None:
-    """Return the results under all of these readings; None if they do not fit the input."""
+    """Return the results under all of these readings; None if they do not fit the input.
+
+    Args:
+        violated: the results to confirm, if any. The checks end once all of them have been found again.
+    """
     variants: Sequence[Interpretation] = [state]
+    checked: list[tuple[Interpretation, LevelResult]] = []
+    unconfirmed = {result.level for result in violated}
     try:
         for reading in group:
             variants = [other for variant in variants for other in reading.interpret(variant)]
-        return [(variant, result) for variant in variants for result in check(variant)]
+        for variant in variants:
+            results = list(violated if violated and variant is state else check(variant))
+            checked += [(variant, result) for result in results]
+            unconfirmed -= {result.level for result in results if result.verdict is Verdict.VIOLATED}
+            if violated and not unconfirmed:
+                break
     except DscheckError:
         return None
+    return checked
 
 
 def _confirm_violations(
@@ -80,7 +92,7 @@ def _confirm_violations(
     for group in _iter_groups(readings):
         if not standing:
             break
-        if (checked := _check_group(state, group, check)) is None:
+        if (checked := _check_group(state, group, check, standing)) is None:
             continue
         remaining = {
             one.level: (other, one) for other, one in reversed(checked) if one.verdict is Verdict.VIOLATED
@@ -98,7 +110,7 @@ def _confirm_violations(
 
 
 def _leaves_out_operations(other: History, history: History) -> bool:
-    """Return whether the other history has the same keys, but fewer known outcomes or steps."""
+    """Return whether the other history has the same keys, but fewer known outcomes, steps or orders."""
     if not np.array_equal(other.key, history.key):
         return False
     if (
@@ -107,7 +119,9 @@ def _leaves_out_operations(other: History, history: History) -> bool:
         and len(other.micro.key) < len(history.micro.key)
     ):
         return True
-    return not np.array_equal(other.outcome, history.outcome)
+    return not (
+        np.array_equal(other.outcome, history.outcome) and np.array_equal(other.process, history.process)
+    )
 
 
 def _doubt_violation(result: LevelResult, group: Sequence[Reading], account: Account) -> LevelResult:

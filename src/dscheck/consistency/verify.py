@@ -26,6 +26,7 @@ from dscheck.consistency.caveats.guesses import iter_readings
 from dscheck.consistency.caveats.vacuity import build_account
 from dscheck.consistency.checked_results import check_with_needed_results
 from dscheck.consistency.checks import HistoryChecks
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.durability.check import include_durability
@@ -48,7 +49,6 @@ from dscheck.consistency.readings import check_readings
 from dscheck.consistency.request import Request
 from dscheck.consistency.unknown_initial.advice import add_advice
 from dscheck.consistency.verification import Verification, build_aborted, build_unread
-from dscheck.consistency.versioned_kv.advice import add_model_advice
 from dscheck.histories.history import History
 from dscheck.histories.python_objects import to_history
 from dscheck.histories.reading import Source
@@ -209,8 +209,7 @@ def _check(history: History, request: Request, clock: Budget, *, all_arguments: 
     readings = list(iter_readings(state, results))
     state, results = check_readings(state, results, readings, checks.check_variant)
     results = add_advice(state, results)
-    if state.decisions.datatype == "kv":
-        results = add_model_advice(state.history, results)
+    results = get_data_type(state.decisions.datatype).add_advice(state.history, results)
     account = build_account(state.recorded, state.decisions, checks.check_without, checks.left_out)
     return include_durability(state, _build_result(state, checks, results, account))
 

@@ -27,6 +27,9 @@ WHOLE_FINAL_READS: Final = "whole_final_reads"
 NOT_VERSIONED: Final = "not read as a versioned-kv"
 """The start of the warning that says why the table of a store has no `History.versioned`."""
 
+INFERRED_INITIAL: Final = "inferred_initial"
+"""The hint that the checker has chosen the initial values, so that declaring others would not help."""
+
 
 class NodeFailure(NamedTuple):
     """A node that exited by itself, or did not come back after a fault."""

@@ -29,6 +29,7 @@ from dscheck.histories.formats.jepsen.draining import expand_drains
 from dscheck.histories.history import History
 from dscheck.histories.not_found import without_not_found
 from dscheck.histories.reading import Source, open_streaming
+from dscheck.histories.simultaneous_calls import doubt_order_of_instants
 from dscheck.histories.sources.files import CHUNK_BYTES
 from dscheck.histories.sources.size_limits import size_limits
 from dscheck.histories.stored_readings import StoredAlternative, export_alternatives, restore_alternatives
@@ -53,6 +54,8 @@ class PartitionMetadata:
     tables: bytes
     """The engine's serialised function names and fault records."""
     final_lines: npt.NDArray[np.int64]
+    early_lines: npt.NDArray[np.int64]
+    """The lines of the operations such as [5, 9] that follow a later line's [5, 5]."""
     alternatives: Sequence[StoredAlternative]
 
     def restore(self, records: bytes) -> tuple[History, npt.NDArray[np.int64]]:
@@ -67,11 +70,15 @@ class PartitionMetadata:
         history = replace(history, final=mark_lines(history.line, self.final_lines))
         notes = extract_notes(columns, history.values)
         back_to_back = history.line[np.frombuffer(columns["back_to_back"], np.bool_)]  # drains add rows
+        back_to_back = np.concatenate([back_to_back, self.early_lines])
         if self.conventions["jepsen"]:
             history = expand_drains(replace(history, events=pair_nemesis_faults(notes)))
         else:
             history = replace(history, events=pair_marked_faults(notes))
-        return with_alternatives(history, *restore_alternatives(self.alternatives, history)), back_to_back
+        history = with_alternatives(history, *restore_alternatives(self.alternatives, history))
+        if len(self.early_lines):  # some lines are not in time order, though perhaps not in this partition
+            history = doubt_order_of_instants(history, may_be_reordered=True)
+        return history, back_to_back
 
 
 class Partition(NamedTuple):
@@ -145,6 +152,7 @@ class PartitionedHistory:
             self._conventions,
             self._tables,
             self._final_lines,
+            self._early_lines,
             export_alternatives(sample),
         )
         self.too_large: list[int] = []
@@ -173,6 +181,7 @@ class PartitionedHistory:
             columns = reader.finish()
         rest, self._tables, self.operations, self.has_ties = columns["drained"]
         self._final_lines = np.frombuffer(columns["final_lines"], np.int64).copy()
+        self._early_lines = np.array(columns.get("early_lines", ()), np.int64)
         # ties are broken by line number, and here all operations may be on one line
         if jepsen and self.has_ties:
             raise HistoryError(

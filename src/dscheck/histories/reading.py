@@ -77,6 +77,8 @@ FORMATS: Final[tuple[str, ...]] = (
 - Optionally `CHECKED = True`, if the reader enforces the rules of `validation` itself.
 """
 
+_TABLES: Final = ("csv", "json", "xlsx", "parquet", "sqlite", "duckdb", "otel")
+"""The formats that give the order of their rows no meaning."""
 _UNMAPPED_TABLE_SCORE: Final = 1
 """The score of a table whose columns the user has to map."""
 _JSON_EVENT_FORMATS: Final = ("jsonl", "jepsen-json")
@@ -163,12 +165,13 @@ def read(
 
             files = {path: path for path in list_files(sources)}
             read_options = build_read_options(encoding, ignore_lines, format=format, **options)
-            return vocabulary.finish(doubt_order_of_instants(read_mapped(mapping, files, read_options)))
+            history = read_mapped(mapping, files, read_options)
+            return vocabulary.finish(doubt_order_of_instants(history, may_be_reordered=True))
         with stage.activate():
             paths, others = _select_files(sources)
             with _explain_python_dicts(paths[0]):
                 history = stage.read(paths, partial(_read_files, paths, format, options))
-            history = doubt_order_of_instants(history)
+            history = doubt_order_of_instants(history, may_be_reordered=history.format in _TABLES)
             left_out = list(report_skipped_files(others, paths[0], _score_file))
         return vocabulary.finish(with_account(with_workload(history, paths[0]), left_out=left_out))
 
@@ -267,7 +270,7 @@ def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, An
         if not getattr(module, "CHECKED", False):
             validate(history)
     except HistoryError as error:
-        if isinstance(error, OpenQuestions) and "draft" not in str(error):
+        if isinstance(error, OpenQuestions):
             error.advice = advise_draft_instead()
         elif format is None and error.line == 1 and not error.fix and module.NAME in ("jsonl", "jepsen-json"):
             error.fix = f"if it is another kind of log, {advise_draft()}"

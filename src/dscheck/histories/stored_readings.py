@@ -18,7 +18,7 @@ from dscheck.histories.errors import HistoryError
 from dscheck.histories.history import FAIL, INFO, NEVER, OK, OUTCOMES, Alternative, History
 
 Lines = npt.NDArray[np.int64]
-VALUE_FIELDS: Final = ("key", "argument", "result")
+VALUE_FIELDS: Final = ("process", "key", "argument", "result")
 _MAX_CHANGED: Final = 100_000
 """A reading that changes more operations or steps is too long for a header."""
 

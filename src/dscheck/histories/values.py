@@ -193,6 +193,20 @@ class Values:
         row = code - COMPOUND
         return self.items[self.offsets[row] : self.offsets[row + 1]]
 
+    def select_field(self, codes: Codes, name: str) -> Codes:
+        """Return the code of a field in each of these values; NIL for one that is no map with that field."""
+        fields, label = np.full(len(codes), NIL), self.find(name)
+        rows = np.flatnonzero((codes >= COMPOUND) & (codes < ATOM))
+        rows = rows[np.array(self.kinds)[codes[rows] - COMPOUND] == MAP]
+        offsets, items = np.array(self.offsets), np.array(self.items)
+        at, ends = offsets[codes[rows] - COMPOUND], offsets[codes[rows] - COMPOUND + 1]
+        while label is not None and (has_more := at < ends).any():
+            rows, at, ends = rows[has_more], at[has_more], ends[has_more]
+            is_field = items[at] == label
+            fields[rows[is_field]] = items[at[is_field] + 1]
+            at += 2
+        return fields
+
     def _intern_atom(self, value: Any) -> int:
         codes = self._get_atom_codes()
         key = _make_atom_key(value)

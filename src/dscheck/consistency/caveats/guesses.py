@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 import numpy as np
 
+from dscheck.common.account import Omission
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
@@ -36,16 +37,8 @@ def iter_readings(
     for one in alternatives:
         if one.change is not None:
             yield Reading(one.cause, one.remedy, partial(_change_input, one.change), one.doubts)
-    datatype = state.decisions.datatype
-    is_violated = any(result.verdict is Verdict.VIOLATED for result in results)
-    if (
-        state.decisions.is_guessed
-        and is_violated
-        and (other := get_data_type(datatype).find_look_alike(state.history))
-    ):
-        guessed, rival = (format_option("model", name) for name in (datatype, other))
-        remedy = f"if it is one, use {guessed}; if not, use {rival}"
-        yield Reading(f"the guess that it is a {datatype}, and no {other}", remedy, partial(_as_type, other))
+    if state.decisions.is_guessed:
+        yield from _iter_type_readings(state, {result.verdict for result in results})
     if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
         yield from iter_echo_readings(state)
         yield from iter_version_readings(state, results)
@@ -62,6 +55,27 @@ def iter_readings(
 
 def _change_input(change: Change, state: Interpretation) -> list[Interpretation]:
     return [state.decisions.apply_to(change(state.source))]
+
+
+def _iter_type_readings(state: Interpretation, verdicts: Container[Verdict]) -> Iterator[Reading]:
+    """Yield the readings as the type that looks like the guessed one."""
+    name, history = state.decisions.datatype, state.history
+    data_type = get_data_type(name)
+    is_violated = Verdict.VIOLATED in verdicts
+    is_pass_doubtful = (
+        not is_violated and Verdict.HOLDS in verdicts and data_type.may_pass_by_mistake(history)
+    )
+    if not (is_violated or is_pass_doubtful) or not (other := data_type.find_look_alike(history)):
+        return
+    guessed, rival = (format_option("model", one) for one in (name, other))
+    remedy = f"if it is one, use {guessed}; if not, use {rival}"
+    reading = Reading(f"the guess that it is a {name}, and no {other}", remedy, partial(_as_type, other))
+    if is_violated:
+        yield reading
+        return
+    reason = f"too few calls show that it is no faulty {other}"
+    doubt = Omission(f"the guess that it is a {name}", 1, reason, remedy, may_hide_violation=True)
+    yield replace(reading, doubts=(doubt,))
 
 
 def _as_type(name: str, state: Interpretation) -> list[Interpretation]:

@@ -226,7 +226,7 @@ def _constrains_initial(history: History, datatype: str) -> bool:
         return False
     accesses = _list_accesses(history, datatype, slice(0, len(history)), None)
     ok, key = history.outcome[accesses.row] == OK, number_groups(accesses.key)
-    if datatype == "counter":
+    if get_data_type(datatype).has_relative_updates:
         reads = ok & (accesses.reads | (history.result != NIL))
         return bool(np.bincount(key[reads]).max(initial=0) > 1)
     reporting = (

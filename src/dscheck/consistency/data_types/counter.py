@@ -11,14 +11,19 @@ from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest, UncheckedResults
+from dscheck.consistency.data_types.data_type import (
+    DataType,
+    MinimalTest,
+    PartitionObstacle,
+    UncheckedResults,
+)
 from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation import counter_results
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import prelude
 from dscheck.consistency.replication import check as replication
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.histories.values import Codes
 from dscheck.specifications.counter import CHANGES, Counter
 from dscheck.specifications.numbers import is_number
@@ -32,6 +37,7 @@ class CounterType(DataType):
     guarantees = ("convergent",)
     final_read_level = "convergent"
     minimal_test = MinimalTest.READ_AFTER_WRITE
+    has_relative_updates = True
     supports_unknown_initial = True
 
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
@@ -46,6 +52,15 @@ class CounterType(DataType):
 
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
         return prelude.find_for_counters(history)
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        codes = np.unique(sample.result[sample.calls(*CHANGES) & (sample.outcome == OK)])
+        if all(_is_acknowledgement(sample.values.value(code)) for code in codes.tolist()):
+            return None
+        return PartitionObstacle(
+            "only the whole history shows what the results of counter updates mean",
+            "call the function add_and_get or get_and_add, or record null",
+        )
 
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
         """Keep the results of updates that are values of the counter."""
@@ -82,6 +97,10 @@ class CounterType(DataType):
             if other.verdict is not Verdict.VIOLATED:
                 return other, (f"the results of updates {note}",)
         return result, (counter_results.NEW_VALUE_WARNING,)
+
+
+def _is_acknowledgement(result: object) -> bool:
+    return result is None or isinstance(result, str) or (isinstance(result, int) and result in (0, 1))
 
 
 def _may_be_any_values(history: History, updates: Rows) -> bool:

@@ -45,6 +45,14 @@ class UncheckedResults(NamedTuple):
     """Why they suggest a violation, if they do. The verdict is then not "holds"."""
 
 
+class PartitionObstacle(NamedTuple):
+    """Why a history cannot be checked one partition at a time."""
+
+    problem: str
+    remedy: str = ""
+    """Empty if only a check in memory helps."""
+
+
 class DataType:
     """How the histories of one data type are checked."""
 
@@ -67,6 +75,14 @@ class DataType:
     def find_look_alike(self, history: History) -> str:
         """Return another type that fits the calls. If this one was guessed, a violation must show in both."""
         return ""
+
+    def may_pass_by_mistake(self, history: History) -> bool:
+        """Whether a history that passes as this type may as well be a faulty one of the look-alike."""
+        return False
+
+    def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:
+        """Add to each witness how the calls may have been misread."""
+        return results
 
     # Levels
 
@@ -99,6 +115,8 @@ class DataType:
     # Vacuity
 
     minimal_test = MinimalTest.ANY_RESULT
+    has_relative_updates = False
+    """Whether an unknown value is still unknown after an update."""
 
     def correct_accesses(self, history: History, rows: Codes, reads: Rows, writes: Rows) -> tuple[Rows, Rows]:
         """Return which of `rows` read and which write, given what the declarations of the functions say."""
@@ -126,6 +144,10 @@ class DataType:
     def find_preludes(self, history: History, specification: Specification) -> prelude.Preludes:
         """Return calls before the history that set the candidates for its unknown initial values."""
         raise NotImplementedError
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        """Return why a verdict needs the whole history, although the keys are independent objects."""
+        return None
 
     # The results of updates
 

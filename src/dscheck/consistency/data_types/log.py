@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+from dscheck.consistency.data_types.data_type import DataType, MinimalTest, PartitionObstacle
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.records import are_steps, mark_log_operations
@@ -41,6 +41,9 @@ class LogType(DataType):
     def list_further_levels(self, requested: str) -> tuple[str, ...]:
         # a poll may always return nothing
         return ("at-least-once",) if requested in ("linearizable", "sequentially-consistent") else ()
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        return PartitionObstacle("polls of a log tie its partitions together")
 
     def correct_accesses(self, history: History, rows: Codes, reads: Rows, writes: Rows) -> tuple[Rows, Rows]:
         functions, writes = history.function[rows], writes.copy()

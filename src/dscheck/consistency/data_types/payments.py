@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from dscheck.common.account import Doubt
-from dscheck.consistency.data_types.data_type import DataType, UncheckedResults
+from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle, UncheckedResults
 from dscheck.consistency.interpretation.success_words import is_acknowledgement
 from dscheck.consistency.linearizability.near_linear import payments
 from dscheck.consistency.linearizability.near_linear.datatype import PerKeyAlgorithm
@@ -21,6 +21,9 @@ from dscheck.specifications.payments import Payments
 class PaymentsType(DataType):
     specification = Payments
     near_linear = PerKeyAlgorithm(payments.find_violation)
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        return PartitionObstacle("only all payments together show whether their results are receipts")
 
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
         """Keep the results of `pay` if they are receipts, and clear the acknowledgements among them."""

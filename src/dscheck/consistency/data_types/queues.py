@@ -4,21 +4,30 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import partial
+from typing import Final
+
+import numpy as np
 
 from dscheck.common.limits import Limits
-from dscheck.consistency.data_types.data_type import DataType
+from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.queues import QueueChecker
-from dscheck.consistency.groups import Rows
+from dscheck.consistency.groups import Rows, number_groups
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability.near_linear import collections
 from dscheck.consistency.linearizability.near_linear.datatype import DatatypeRules
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
-from dscheck.histories.history import History
+from dscheck.histories.history import INFO, NEVER, OK, History, select_rows
+from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.meanings import PUTS_AND_TAKES
 from dscheck.specifications.queue import FifoQueue, PriorityQueue, TotalQueue, UnorderedQueue
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.stack import Stack
+
+_CONVINCING_OVERTAKES: Final = 3
+_CONVINCING_SHARE: Final = 0.25
+"""A history is that of a stack if so many of its results, or this share of them, contradict a queue."""
+_PREFIX: Final = 1000
 
 
 class QueueType(DataType):
@@ -58,6 +67,9 @@ class TotalQueueType(QueueType):
     default_level = "exactly-once"
     is_drained = True
 
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        return PartitionObstacle("a total-queue is checked for delivery guarantees")
+
 
 class _PriorityAlgorithm(EngineAlgorithm):
     """Follows the hint "order" ("min" or "max"), and without it takes the greatest element first."""
@@ -81,3 +93,55 @@ class StackType(QueueType):
 
     def find_look_alike(self, history: History) -> str:
         return "queue"
+
+    def may_pass_by_mistake(self, history: History) -> bool:
+        """A queue that is rarely two elements deep passes as a stack, if it reorders them just then."""
+        has_element = history.calls("pop", "peek") & (history.outcome == OK) & (history.result != NIL)
+        takes = np.flatnonzero(has_element)
+        if len(history) > _PREFIX:  # its beginning is usually enough to recognise a stack
+            early = takes[(takes < _PREFIX) & (history.returned[takes] < history.invoked[_PREFIX])]
+            if _count_overtakes(select_rows(history, np.arange(_PREFIX)), early) >= _CONVINCING_OVERTAKES:
+                return False
+        enough = min(_CONVINCING_OVERTAKES, _CONVINCING_SHARE * len(takes))
+        return 0 < _count_overtakes(history, takes) < enough
+
+
+def _count_overtakes(history: History, takes: Codes) -> int:
+    """Count the `takes` that return an element while an older one certainly waits.
+
+    Equal elements are taken to leave in the order of their pushes, as from a queue.
+    """
+    pushes = np.flatnonzero(history.calls("push") & (history.outcome == OK))
+    if not (len(pushes) and len(takes)):
+        return 0
+    rows, is_pop = np.concatenate([pushes, takes]), history.calls("pop")
+    elements = number_groups(
+        history.key[rows], np.concatenate([history.argument[pushes], history.result[takes]])
+    )
+    pushed, taken = np.split(elements, [len(pushes)])
+    turns = np.concatenate(
+        [_count_earlier(pushed, np.ones(len(pushes), np.bool_)), _count_earlier(taken, is_pop[takes])]
+    )
+    pushed, taken = np.split(number_groups(elements, turns), [len(pushes)])
+    # A pop that timed out may have taken any element that no other one returned.
+    leaves = np.full(len(rows), history.invoked[is_pop & (history.outcome == INFO)].min(initial=NEVER))
+    leaves[taken[is_pop[takes]]] = history.invoked[takes[is_pop[takes]]]
+    arrives = np.full(len(rows), -1)
+    arrives[pushed] = history.invoked[pushes]
+    # With the keys one after another in time, one running maximum serves them all.
+    span = int(history.returned[rows].max()) + 2
+    push_shift, take_shift = np.split(number_groups(history.key[rows]) * span, [len(pushes)])
+    ends = history.returned[pushes] + push_shift
+    order = np.argsort(ends)
+    last_leaves = np.maximum.accumulate((np.minimum(leaves[pushed], span - 1) + push_shift)[order])
+    older = np.searchsorted(ends[order], arrives[taken] + take_shift)
+    return int(((older > 0) & (last_leaves[older - 1] > history.returned[takes] + take_shift)).sum())
+
+
+def _count_earlier(groups: Codes, is_counted: Rows) -> Codes:
+    """Return, for each entry, the number of counted entries before it in its group."""
+    order = np.argsort(groups, kind="stable")
+    totals: Codes = np.cumsum(is_counted[order]) - is_counted[order]
+    counts: Codes = np.empty_like(totals)
+    counts[order] = totals - totals[np.searchsorted(groups[order], groups[order])]
+    return counts

@@ -6,10 +6,11 @@ import numpy as np
 
 from dscheck.consistency.data_types.data_type import DataType, MinimalTest
 from dscheck.consistency.interpretation.delete_results import interpret_deletes
+from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import prelude
 from dscheck.consistency.linearizability.near_linear import registers
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
-from dscheck.consistency.versioned_kv.advice import has_store_arguments
+from dscheck.consistency.versioned_kv.advice import add_model_advice, has_store_arguments
 from dscheck.histories.history import History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.key_value import KeyValue
@@ -54,6 +55,9 @@ class KeyValueType(RegisterType):
 
     def find_look_alike(self, history: History) -> str:
         return "versioned-kv" if has_store_arguments(history) else ""
+
+    def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:
+        return add_model_advice(history, results)
 
 
 def _replace_empty_strings(history: History) -> Codes:

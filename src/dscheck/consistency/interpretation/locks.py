@@ -46,12 +46,15 @@ def suggest_reentrant_lock(history: History, name: str, rows: Sequence[int]) -> 
     acquires = history.calls("acquire")
     acquisitions = [row for row in rows if acquires[row]]
     has_repeat = len({history.process[row] for row in acquisitions}) < len(acquisitions)
-    if name not in (*_LOCKS, "owned-lock") or not has_repeat:
-        return ()
-    _, held = _count_holds(history)
-    if np.isin(held, (0, 1)).all():
+    if name not in (*_LOCKS, "owned-lock") or not has_repeat or not is_acquired_again(history):
         return ()
     return (f"if its owner may acquire it again, use {format_option('model', 'reentrant-lock')}",)
+
+
+def is_acquired_again(history: History) -> bool:
+    """Whether a process may have acquired a lock while it held it: its calls do not simply alternate."""
+    _, held = _count_holds(history)
+    return not np.isin(held, (0, 1)).all()
 
 
 def _count_holds(history: History) -> tuple[Codes, Codes]:

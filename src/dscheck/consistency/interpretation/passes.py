@@ -142,13 +142,9 @@ def interpret(history: History, request: Request, *, all_arguments: bool = False
     return given.apply_to(history)
 
 
-def interpret_as(
-    history: History, specification: Specification, *, is_guessed: bool = False
-) -> Interpretation:
+def interpret_as(history: History, specification: Specification) -> Interpretation:
     """Interpret the keys, initial values and results of a history that has the specification's functions."""
-    decisions = Decisions(
-        datatype=_name_for_checks(specification), specification=specification, is_guessed=is_guessed
-    )
+    decisions = Decisions(datatype=_name_for_checks(specification), specification=specification)
     return _run(
         _VALUE_PASSES, Interpretation(decisions=decisions, source=history, recorded=history, history=history)
     )

@@ -19,19 +19,16 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
-from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.interpretation.datatypes import build_specification
-from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
 from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
 from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.history import History
-from dscheck.specifications.lock import ReentrantLock
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
@@ -64,8 +61,7 @@ def check(
     Raises DscheckError if no data type is detected, if the specification lacks a function or raises, or if
     the history does not record the order that the level needs.
     """
-    is_guessed = specification is None and history.metadata.datatype is None
-    state = interpret_as(history, specification or build_specification(history), is_guessed=is_guessed)
+    state = interpret_as(history, specification or build_specification(history))
     return check_interpreted(state, level, limits or Limits())
 
 
@@ -108,11 +104,6 @@ def check_interpreted(state: Interpretation, level: str, limits: Limits) -> list
     if result.verdict is Verdict.VIOLATED:
         result, reading_warnings = _recheck_other_readings(result, history, specification, run)
         warnings += reading_warnings
-        witness_rows = [anomaly.witness.operations for anomaly in result.anomalies]
-        if state.decisions.is_guessed and any(
-            suggest_reentrant_lock(history, specification.name, rows) for rows in witness_rows
-        ):
-            result = _recheck_as_reentrant(result, state.recorded, budget)
     result = replace(result, warnings=(*warnings, *result.warnings))
     return [undecided_if_violated(result, MISSING_PARTS_REASON) if history.metadata.is_partial else result]
 
@@ -125,17 +116,6 @@ def _recheck_other_readings(
         lenient_history, warnings = lenient
         return run(lenient_history), warnings
     return get_exact_type(specification).recheck(result, history, run)
-
-
-def _recheck_as_reentrant(result: LevelResult, history: History, budget: Budget) -> LevelResult:
-    """Downgrade the violation of a detected lock type to undecided if a reentrant lock explains it."""
-    lock = ReentrantLock()
-    other = _run_checker(interpret_as(history, lock).history, lock, result.level, budget.remaining())
-    if other.verdict is Verdict.VIOLATED:
-        return result
-    option = format_option("model", "reentrant-lock")
-    reason = f"the holder acquired the lock again: use {option} if that is allowed, or else mutex"
-    return undecided_if_violated(result, reason)
 
 
 def _run_checker(history: History, specification: Specification, level: str, limits: Limits) -> LevelResult:

@@ -21,7 +21,7 @@ from dscheck.consistency.operation_formatting import (
     format_process,
     format_value,
 )
-from dscheck.histories.history import FAIL, NEVER, OK, History, Operation
+from dscheck.histories.history import FAIL, INFERRED_INITIAL, NEVER, OK, History, Operation
 from dscheck.histories.values import ATOM, COMPOUND
 from dscheck.specifications.equality import same, typed_key
 from dscheck.specifications.functions import ArgumentKind
@@ -228,7 +228,7 @@ def suggest_cause(history: History, name: str, rows: Sequence[int]) -> tuple[str
 
 def suggest_initial_value(history: History, name: str, rows: Sequence[int]) -> tuple[str, ...]:
     """Suggest an initial value if one of these rows read it before any write could have produced it."""
-    if name not in _TYPES_WITH_INITIAL_VALUE:
+    if name not in _TYPES_WITH_INITIAL_VALUE or INFERRED_INITIAL in history.hints:
         return ()
     for row in rows:
         for key, value in _list_observations(history.operation(row)):

@@ -20,7 +20,7 @@ from dscheck.consistency.definitions.register_functions import OVERWRITES
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
 from dscheck.consistency.operation_formatting import cite
-from dscheck.histories.history import FAIL, NEVER, OK, History, Operation, list_columns
+from dscheck.histories.history import FAIL, INFERRED_INITIAL, NEVER, OK, History, Operation, list_columns
 from dscheck.histories.values import NIL
 from dscheck.specifications import key_value
 from dscheck.specifications.counter import Counter
@@ -29,8 +29,6 @@ from dscheck.specifications.specification import Call, OneOf, Specification
 
 UNSEEN: Final = "<initial value>"
 """Stands for an initial value that differs from all values in the history."""
-_DECLARE_ADVICE: Final = " is the initial value, "
-"""A part of the checkers' advice to declare an initial value."""
 _MAX_SUMS: Final = 10_000
 """The number of candidates for a counter; they are subset sums."""
 _START: Final = "start"
@@ -290,7 +288,7 @@ def _run_after(
     specification: Specification,
     run: Callable[[History, Specification], LevelResult],
 ) -> LevelResult:
-    extended = _prepend(prelude, history)
+    extended = _prepend(prelude, mark_inferred(history))
     result, added = run(extended, specification), len(extended) - len(history)
     anomalies = tuple(_remove_prelude(anomaly, added, history, prelude) for anomaly in result.anomalies)
     count = int((history.outcome != FAIL).sum())
@@ -351,7 +349,10 @@ def _remove_prelude(anomaly: Anomaly, added: int, history: History, prelude: Pre
     return replace(anomaly, witness=conclude(witness))
 
 
+def mark_inferred(history: History) -> History:
+    """Keep the checkers from advising to declare an initial value."""
+    return replace(history, hints={**history.hints, INFERRED_INITIAL: True})
+
+
 def conclude(witness: Witness) -> Witness:
-    """Drop a checker's advice to declare an initial value, and state that no other value would help."""
-    details = [text for text in witness.details if _DECLARE_ADVICE not in text]
-    return replace(witness, details=(*details, "no other initial values make the level hold"))
+    return replace(witness, details=(*witness.details, "no other initial values make the level hold"))

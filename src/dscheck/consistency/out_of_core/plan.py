@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and
+from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation import datatypes
 from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
@@ -23,18 +24,12 @@ from dscheck.histories.history import OK, History
 from dscheck.histories.partitioning import Partition, PartitionedHistory, PartitionMetadata
 from dscheck.histories.values import NIL
 from dscheck.specifications.catalogue import by_name, is_own
-from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.specification import Specification
 
 LEVEL: Final = "linearizable"
 IN_MEMORY_ADVICE: Final = "leave out {disk=} and {cluster=}"
 WORKLOAD_ADVICE: Final = f"{IN_MEMORY_ADVICE}, or check only {{consistency={LEVEL}}}"
 ALL_ARGUMENTS: Final = "the specification may take all arguments of the watched calls"
-_NOT_LOCAL: Final = {
-    "log": "polls of a log tie its partitions together",
-    "total-queue": "a total-queue is checked for delivery guarantees",
-    "payments": "only all payments together show whether their results are receipts",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,27 +116,17 @@ def _find_obstacle(state: Interpretation, specification: Specification) -> tuple
     name, initial = "" if is_own(specification) else specification.name, normalised.metadata.initial
     if not sample.ordered_in_time:
         return "it does not record real time, without which keys are not independent", IN_MEMORY_ADVICE
-    if not specification.keyed or name in _NOT_LOCAL:
-        return _NOT_LOCAL.get(name, f"a {specification.name} is one object for all keys"), IN_MEMORY_ADVICE
+    if obstacle := get_data_type(name).find_partition_obstacle(sample, is_guessed=state.decisions.is_guessed):
+        return obstacle.problem, obstacle.remedy or IN_MEMORY_ADVICE
+    if not specification.keyed:
+        return f"a {specification.name} is one object for all keys", IN_MEMORY_ADVICE
     if not np.array_equal(sample.key, normalised.key):
         return "its objects are named by arguments", f"record them as `key`, or {IN_MEMORY_ADVICE}"
     if isinstance(initial, dict) and initial and name != "sorted-set":
         return "`initial` may be a map with one value per key", "record writes of it as the first operations"
-    if name in ("mutex", "lock") and state.decisions.is_guessed:
-        return (
-            "only the whole history shows whether its locks are reentrant",
-            f"name the type, as in {{model={name}}}",
-        )
-    if name == "counter" and not all(map(_is_acknowledgement, _list_results(sample, *CHANGES))):
-        fix = "call the function add_and_get or get_and_add, or record null"
-        return "only the whole history shows what the results of counter updates mean", fix
     return None
 
 
-def _is_acknowledgement(result: object) -> bool:
-    return result is None or isinstance(result, str) or (isinstance(result, int) and result in (0, 1))
-
-
-def _list_results(history: History, *functions: str) -> list[object]:
-    codes = np.unique(history.result[history.calls(*functions) & (history.outcome == OK)])
+def _list_results(history: History, function: str) -> list[object]:
+    codes = np.unique(history.result[history.calls(function) & (history.outcome == OK)])
     return [history.values.value(code) for code in codes.tolist()]

@@ -80,7 +80,7 @@ def _check(task: PartitionTask) -> PartitionResult:
     [result] = check(state)
     back_to_back = np.isin(history.line, tied_lines)
     if result.verdict is Verdict.HOLDS and plan.has_ties and back_to_back.any():
-        [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back)))
+        [by_line] = check(state.change(lambda one: _break_ties_by_line(one, back_to_back, plan)))
         result = undecided_if_holds(result, _TIES) if by_line.verdict is Verdict.VIOLATED else by_line
     readings = list(iter_readings(state, [result], has_beginning=not partition.continues))
     [result] = add_advice(*check_readings(state, [result], readings, check))
@@ -113,15 +113,19 @@ def _check_agreement(plan: PartitionPlan, recorded: History) -> None:
         raise refuse(recorded, ALL_ARGUMENTS, IN_MEMORY_ADVICE)
 
 
-def _break_ties_by_line(history: History, back_to_back: npt.NDArray[np.bool_]) -> History:
+def _break_ties_by_line(
+    history: History, back_to_back: npt.NDArray[np.bool_], plan: PartitionPlan
+) -> History:
     """Order back-to-back invocations last within their instant, by line number.
 
     Keys can be checked separately only if all of them use the same order of events. Line numbers give an
-    order on which all partitions agree.
+    order on which all partitions agree. Only [5, 9] on a line before [5, 5] must come later still.
     """
     is_instantaneous = back_to_back & (history.invoke_time == history.return_time)
     late = np.concatenate([back_to_back, is_instantaneous])
-    return break_ties(history, np.where(late, np.tile(history.line, 2), 0))
+    is_early = np.isin(history.line, plan.metadata.early_lines)
+    latest = np.concatenate([is_early, np.zeros_like(is_early)]).astype(np.int64)
+    return break_ties(history, np.where(late, np.tile(history.line, 2), 0), latest)
 
 
 def _qualify_by_cut(history: History, anomaly: Anomaly) -> Anomaly:

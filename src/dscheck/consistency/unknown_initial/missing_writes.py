@@ -37,11 +37,13 @@ def _allow_missing_writes(state: Interpretation) -> list[Interpretation]:
     else:
         outer = margins.early | _mark_new_results(state.history, margins.late)
         doubtful = outer | _mark_reads_of_old_versions(state)
+    if not doubtful.any():
+        return [state]
     variants = [state.change(partial(forget_outcomes, doubtful))]
     levels = [resolve(name)[0] for name in state.decisions.levels]
     default = "strict-serializable" if state.decisions.is_transactional else "linearizable"
     atomic = tuple(level for level in levels or [default] if level in _ATOMIC_LEVELS)
-    if atomic and doubtful.any() and state.history.ordered_in_time:
+    if atomic and state.history.ordered_in_time:
         later = state.change(partial(forget_outcomes, outer)).without(margins.ended)
         variants.append(later.decide(levels=atomic))
     return variants

@@ -21,7 +21,7 @@ from dscheck.consistency.definitions.register_functions import READS
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import Anomaly, LevelResult, mark_unchecked, undecided_if_violated
 from dscheck.consistency.levels import IMPLICATIONS, Family
-from dscheck.consistency.linearizability.prelude import UNSEEN, conclude
+from dscheck.consistency.linearizability.prelude import UNSEEN, conclude, mark_inferred
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.unknown_initial.lists import Lists
 from dscheck.consistency.unknown_initial.registers import Registers, can_rename, list_observed
@@ -87,7 +87,8 @@ class _Search:
     run: Check
 
     def check(self, history: History, chosen: _Choice, levels: Sequence[str]) -> list[LevelResult]:
-        known, specification = self.candidates.apply(history, chosen), self.state.decisions.specification
+        known = mark_inferred(self.candidates.apply(history, chosen))
+        specification = self.state.decisions.specification
         if specification is not None:
             specification = type(specification)(initial=self.candidates.initial)  # type: ignore[call-arg]
         state = replace(self.state, history=known, recorded=known)

@@ -11,10 +11,12 @@ from typing import Any, Final
 
 from dscheck.common.account import Account, Omission
 from dscheck.common.option_names import format_option
+from dscheck.consistency.groups import number_groups
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import Reading
-from dscheck.histories.history import OK, History
+from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.values import NIL
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 _SAMPLE: Final = 1000
@@ -33,7 +35,7 @@ def iter_version_readings(state: Interpretation, results: Sequence[LevelResult])
         yield Reading(reason, remedy, _with_revisions, (doubt,))
     guesses = (guess for result in results for guess in result.account.guesses)
     is_reusable = any((guess.name, guess.value) == ("versions", "reusable") for guess in guesses)
-    if is_reusable and not _may_restart(state.history):
+    if is_reusable and not (_has_distinct_versions(state) or _may_restart(state.history)):
         unique, counter = (
             format_option("model", f"versioned-kv:versions={one}") for one in ("tags", "reusable")
         )
@@ -63,6 +65,21 @@ def _with_versions(rule: str, state: Interpretation) -> list[Interpretation]:
     assert isinstance(store, VersionedKeyValue)
     store.versions = rule
     return [state.decide(specification=store)]
+
+
+def _has_distinct_versions(state: Interpretation) -> bool:
+    """Return whether each version of a key comes from one known write, so that none can have been reused."""
+    history = state.history
+    happened = history.outcome != FAIL
+    if state.decisions.is_initial_unknown or (happened & ~history.calls("get", "put", "cas", "delete")).any():
+        return False
+    puts = happened & history.calls("put", "cas")
+    keys, results, false = history.key[puts], history.result[puts], history.values.code(False)
+    is_written = (results != false) & (history.values.select_field(results, "succeeded") != false)
+    keys, versions = keys[is_written], history.values.select_field(results[is_written], "version")
+    if (versions == NIL).any() or (keys == NIL).any() or (history.outcome[puts] != OK).any():
+        return False
+    return bool(number_groups(keys, versions).max(initial=-1) + 1 == len(keys))
 
 
 def _may_be_revisions(history: History) -> bool:

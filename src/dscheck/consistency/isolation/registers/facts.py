@@ -16,7 +16,7 @@ from dscheck.common.option_names import format_option
 from dscheck.consistency.isolation.transactions import count_reads
 from dscheck.consistency.level_result import Anomaly, Witness
 from dscheck.consistency.operation_formatting import explain_look_alike, format_transaction, format_value
-from dscheck.histories.history import MICRO_KINDS, OK, READ, WRITE, History
+from dscheck.histories.history import INFERRED_INITIAL, MICRO_KINDS, OK, READ, WRITE, History
 from dscheck.histories.values import NIL
 
 _FINDINGS: Final = {
@@ -170,7 +170,8 @@ def _suggest_initial_value(history: History, value: object) -> tuple[str, ...]:
     micro = history.micro
     assert micro is not None
     is_read = (micro.kind == READ) & np.repeat(history.outcome == OK, np.diff(micro.offsets))
-    if history.metadata.initial is not None or (micro.value[is_read] == NIL).any():
+    is_settled = history.metadata.initial is not None or INFERRED_INITIAL in history.hints
+    if is_settled or (micro.value[is_read] == NIL).any():
         return ()
     option = format_option("model", f"rw-register:initial={value!r}")
     return (f"if {format_value(value)} is the initial value, pass {option}",)

@@ -1,0 +1,29 @@
+"""How locks without owners are checked."""
+
+from __future__ import annotations
+
+from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.interpretation.locks import is_acquired_again
+from dscheck.consistency.linearizability.near_linear import sets_and_locks
+from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
+from dscheck.histories.history import History
+from dscheck.specifications.lock import FencedLock, Mutex
+from dscheck.specifications.specification import Specification
+
+
+class LockType(DataType):
+    specification: type[Specification] = FencedLock
+
+    def find_look_alike(self, history: History) -> str:
+        return "reentrant-lock" if is_acquired_again(history) else ""
+
+    def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
+        if not is_guessed:
+            return None
+        problem = "only the whole history shows whether its locks are reentrant"
+        return PartitionObstacle(problem, f"name the type, as in {{model={self.specification.name}}}")
+
+
+class MutexType(LockType):
+    specification = Mutex
+    near_linear = EngineAlgorithm(sets_and_locks.LOCK)
