@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sqlite3
 from collections.abc import Iterator
 from contextlib import closing
 from itertools import count
@@ -16,6 +17,7 @@ from command import dscheck
 from dscheck.common.errors import DscheckError
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.recording.systems import findings, load_system_class
+from dscheck.recording.systems.databases import sql_nodes
 from dscheck.recording.systems.databases.inventory import Inventory
 from dscheck.recording.systems.findings import LostDataError, ProtocolError
 from dscheck.recording.systems.key_value import zookeeper
@@ -104,6 +106,22 @@ def test_rows_that_are_newer_than_a_snapshot_are_not_lost(session: Session) -> N
         session.fill("registers", "NULL", range(20, 40))
         with pytest.raises(NoEffect, match="not visible yet"):
             reader.read(20)
+
+
+def test_rows_are_used_once_every_node_shows_them(session: Session, monkeypatch) -> None:
+    monkeypatch.setattr(sql_nodes, "REPLICATION_TIMEOUT_SECONDS", 0)
+    primary, replica = session.database, sqlite3.connect(":memory:")
+    has_replicated = False
+    primary.url, primary._node_urls = "sql://a:1,b:1", ["a", "b"]
+    primary._open_node = lambda url: primary.connect() if url == "a" or has_replicated else replica
+    primary._is_read_only_error = lambda _: False
+    with closing(replica), closing(sql_nodes._FailoverSession(primary)) as writer:
+        writer.prepare()
+        with pytest.raises(NoEffect, match="node b:1 does not show the new rows"):
+            writer.fill("registers", "NULL", range(3))
+        has_replicated = True
+        writer.fill("registers", "NULL", range(3))
+        assert writer.read(2) is None
 
 
 def test_new_rows_may_lag() -> None:

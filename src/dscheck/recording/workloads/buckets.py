@@ -73,14 +73,9 @@ def _delete(client: Client, key: str) -> None:
 
 def _list(client: Client, prefix: str, page_size: int = _PAGE_SIZE) -> list[str]:
     """Record all pages as one call: a store may serve later pages from the state of the first."""
-    try:
-        with client.call("range", {"prefix": prefix, "atomic": False}) as call:
-            entries = _get_session(client).list_all(prefix, page_size)
-            call.result = {"entries": entries, "more": False}
-    except (NoEffect, OSError) as error:
-        if page_size < _PAGE_SIZE:
-            client.progress.attempts.record_failure([_PAGED_LISTING], summarize_error(error))
-        raise
+    with client.call("range", {"prefix": prefix, "atomic": False}) as call:
+        entries = _get_session(client).list_all(prefix, page_size)
+        call.result = {"entries": entries, "more": False}
     if len(entries) > page_size:
         client.progress.attempts.record_success([_PAGED_LISTING])
     return [entry["key"] for entry in entries]
@@ -93,10 +88,14 @@ def _list_folder(client: Client, key: str) -> None:
 
 
 def _list_in_pages(client: Client, key: str) -> None:
-    """Write three keys, and list them with one on each page."""
-    for suffix in "abc":
-        _put(client, f"{key}.{suffix}")
-    _list(client, f"{key}.", page_size=1)
+    """Write three keys, and list them with one on each page. Some such listing must succeed in a run."""
+    try:
+        for suffix in "abc":
+            _put(client, f"{key}.{suffix}")
+        _list(client, f"{key}.", page_size=1)
+    except (NoEffect, OSError) as error:
+        client.progress.attempts.record_failure([_PAGED_LISTING], summarize_error(error))
+        raise
 
 
 _READS: Final = (_get, _head, _list_folder)
