@@ -217,9 +217,10 @@ class RabbitSession(Consumer):
     def _lacks_queue(self) -> bool:
         """A queue whose node is down is not found either, but with another message."""
         self.close()
+        expected_errors: tuple[type[BaseException], ...] = (NoEffect, *self.errors)
         try:
             self.run("queue_declare", _QUEUE, passive=True)
-        except (NoEffect, *self.errors) as error:
+        except expected_errors as error:
             return f"no queue '{_QUEUE}'" in str(error)
         return False
 

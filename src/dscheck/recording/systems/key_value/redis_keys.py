@@ -98,7 +98,7 @@ class RedisKeys(KeySpace):
     def _scan(self, connection: RespConnection) -> Iterator[list[str]]:
         """Yield the run's keys in batches. Raises OSError if the scan would never end."""
         pattern, cursor = re.sub(r"[\\*?\[\]]", r"\\\g<0>", self.prefix) + "*", None
-        cursors = set()
+        cursors: set[str | None] = set()
         while cursor != "0":
             if cursor in cursors:
                 raise OSError(f"SCAN returned the cursor {cursor} twice")
