@@ -196,6 +196,12 @@ def push_and_pop(singles, pairs):
     return rows
 
 
+@pytest.mark.parametrize(("put", "take"), [("insert", "poll"), ("push", "pop")])
+def test_a_heap_that_returns_its_least_element_is_not_accused(tmp_path, put, take):
+    rows = [*(f"a,{put},{value}" for value in (5, 3, 9)), *(f"b,{take},{value}" for value in (3, 5, 9))]
+    assert follow_advice(write_table(tmp_path, "client,op,value", *rows)) == [1, 0]
+
+
 def test_a_shallow_queue_with_one_reordering_does_not_pass_as_a_stack(tmp_path):
     assert follow_advice(write_table(tmp_path, "client,op,value", *push_and_pop(6, 1))) == [0, 1]
 

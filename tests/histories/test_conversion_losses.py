@@ -130,6 +130,8 @@ METADATA_FEATURES = {
     "allows_negative_balances": hint("negative_balances", True),
     "suspected_time_unit": hint("looks_like", "ms"),
     "has_whole_final_polls": hint("whole_final_polls", True),
+    "has_whole_final_reads": hint("whole_final_reads", True),
+    "promised_level": hint("promised_level", "serializable"),
     "node_failures": hint("node_failures", (("node 1 exited", "panic"),)),
     "findings": hint("findings", (("durable", "a table is gone"),)),
 }

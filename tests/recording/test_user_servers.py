@@ -350,7 +350,7 @@ def test_no_output_has_the_password(user_server: Database) -> None:
     rejected = dscheck("record", build_url(user_server, "guest:zebra"))
     assert (completed.exit_code, table.exit_code, rejected.exit_code) == (0, 0, 4)
     files = [path.read_text() for path in Path().rglob("*.*")]
-    assert len(files) == 5
+    assert len(files) == 6
     assert not [text for text in (completed.output, table.output, rejected.output, *files) if "zebra" in text]
 
 

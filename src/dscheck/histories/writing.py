@@ -31,6 +31,7 @@ _FORMAT_BY_SUFFIX: Final = {
     ".edn": "jepsen-edn",
 }
 _READING_OPTION: Final = re.compile(r"--(ignore|columns) |\b(ignore|columns)=")
+_DURABILITY: Final = "the hints by which `verify` finds a recorded run's lost writes at weak levels"
 _CONVERT_AGAIN: Final = "convert the original file again, and "
 
 
@@ -78,7 +79,11 @@ def write(
                 before_replacing(temp)
     except OSError as error:
         raise HistoryError(f"cannot be written: {error.strerror or error}", file=path) from error
-    return lost
+    # Runs are converted for other checkers, and no other format can say this, so it needs no permission.
+    promises = [
+        (one.metadata.has_whole_final_reads, one.metadata.promised_level) for one in (history, reread)
+    ]
+    return lost if promises[0] == promises[1] else [*lost, _DURABILITY]
 
 
 def choose_reading(history: History, format: str) -> History:

@@ -58,24 +58,22 @@ def _change_input(change: Change, state: Interpretation) -> list[Interpretation]
 
 
 def _iter_type_readings(state: Interpretation, verdicts: Container[Verdict]) -> Iterator[Reading]:
-    """Yield the readings as the type that looks like the guessed one."""
+    """Yield the readings as the types that look like the guessed one."""
     name, history = state.decisions.datatype, state.history
     data_type = get_data_type(name)
-    is_violated = Verdict.VIOLATED in verdicts
-    is_pass_doubtful = (
-        not is_violated and Verdict.HOLDS in verdicts and data_type.may_pass_by_mistake(history)
-    )
-    if not (is_violated or is_pass_doubtful) or not (other := data_type.find_look_alike(history)):
-        return
+    if Verdict.VIOLATED in verdicts:
+        yield from (_build_type_reading(name, other) for other in data_type.list_look_alikes(history))
+    elif Verdict.HOLDS in verdicts and data_type.may_pass_by_mistake(history):
+        other = data_type.list_look_alikes(history)[0]
+        reading, reason = _build_type_reading(name, other), f"too few calls show that it is no faulty {other}"
+        doubt = Omission(f"the guess that it is a {name}", 1, reason, reading.remedy, may_hide_violation=True)
+        yield replace(reading, doubts=(doubt,))
+
+
+def _build_type_reading(name: str, other: str) -> Reading:
     guessed, rival = (format_option("model", one) for one in (name, other))
     remedy = f"if it is one, use {guessed}; if not, use {rival}"
-    reading = Reading(f"the guess that it is a {name}, and no {other}", remedy, partial(_as_type, other))
-    if is_violated:
-        yield reading
-        return
-    reason = f"too few calls show that it is no faulty {other}"
-    doubt = Omission(f"the guess that it is a {name}", 1, reason, remedy, may_hide_violation=True)
-    yield replace(reading, doubts=(doubt,))
+    return Reading(f"the guess that it is a {name}, and no {other}", remedy, partial(_as_type, other))
 
 
 def _as_type(name: str, state: Interpretation) -> list[Interpretation]:

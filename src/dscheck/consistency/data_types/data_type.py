@@ -72,12 +72,12 @@ class DataType:
     violation = ""
     """A plainer name for what is not linearizable, such as "a duplicate id"."""
 
-    def find_look_alike(self, history: History) -> str:
-        """Return another type that fits the calls. If this one was guessed, a violation must show in both."""
-        return ""
+    def list_look_alikes(self, history: History) -> list[str]:
+        """Return other types that fit the calls. If this one was guessed, a violation must show in all."""
+        return []
 
     def may_pass_by_mistake(self, history: History) -> bool:
-        """Whether a history that passes as this type may as well be a faulty one of the look-alike."""
+        """Whether a history that passes as this type may as well be a faulty one of the first look-alike."""
         return False
 
     def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:

@@ -14,8 +14,8 @@ from dscheck.specifications.specification import Specification
 class LockType(DataType):
     specification: type[Specification] = FencedLock
 
-    def find_look_alike(self, history: History) -> str:
-        return "reentrant-lock" if is_acquired_again(history) else ""
+    def list_look_alikes(self, history: History) -> list[str]:
+        return ["reentrant-lock"] if is_acquired_again(history) else []
 
     def find_partition_obstacle(self, sample: History, *, is_guessed: bool) -> PartitionObstacle | None:
         if not is_guessed:

@@ -28,6 +28,7 @@ _CONVINCING_OVERTAKES: Final = 3
 _CONVINCING_SHARE: Final = 0.25
 """A history is that of a stack if so many of its results, or this share of them, contradict a queue."""
 _PREFIX: Final = 1000
+_MIN_HEAP: Final = "priority-queue:largest_first=False"
 
 
 class QueueType(DataType):
@@ -86,13 +87,16 @@ class PriorityQueueType(QueueType):
     specification = PriorityQueue
     near_linear = _PriorityAlgorithm(collections.GREATEST_FIRST)
 
+    def list_look_alikes(self, history: History) -> list[str]:
+        return [] if "order" in history.hints else [_MIN_HEAP]
+
 
 class StackType(QueueType):
     specification = Stack
     near_linear = EngineAlgorithm(collections.STACK)
 
-    def find_look_alike(self, history: History) -> str:
-        return "queue"
+    def list_look_alikes(self, history: History) -> list[str]:
+        return ["queue", _MIN_HEAP]
 
     def may_pass_by_mistake(self, history: History) -> bool:
         """A queue that is rarely two elements deep passes as a stack, if it reorders them just then."""

@@ -53,8 +53,8 @@ class KeyValueType(RegisterType):
     def interpret_results(self, history: History, *, is_initial_unknown: bool) -> tuple[History, Codes]:
         return interpret_deletes(history)
 
-    def find_look_alike(self, history: History) -> str:
-        return "versioned-kv" if has_store_arguments(history) else ""
+    def list_look_alikes(self, history: History) -> list[str]:
+        return ["versioned-kv"] if has_store_arguments(history) else []
 
     def add_advice(self, history: History, results: list[LevelResult]) -> list[LevelResult]:
         return add_model_advice(history, results)
