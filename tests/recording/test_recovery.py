@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sqlite3
 import sys
 from pathlib import Path
 from types import SimpleNamespace
@@ -355,3 +356,28 @@ def test_a_node_may_refuse_requests_but_must_answer_them(record, error, verdict,
     result = verify(record(TwoNodes, "read-your-writes", steps=5, clients=1))
     assert result.verdict is verdict
     assert "the final read of node 1 did not complete" in str(result.account.warnings)
+
+
+def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkeypatch) -> None:
+    class Stuck(SqlSession):
+        errors = (sqlite3.Error, TimeoutError)
+
+        def write(self, key, value):
+            if loads[0].progress.attempts.is_recovering:
+                timeouts.append(key)
+                raise TimeoutError
+            super().write(key, value)
+
+    class OneNode(Sqlite):
+        settle_seconds = 0
+
+        def session(self, client=0):
+            return Stuck(self)
+
+    loads, timeouts, start = [], [], RealLoad.start
+    monkeypatch.setattr(RealLoad, "start", lambda load: (loads.append(load), start(load)))
+    monkeypatch.setattr(RealLoad, "has_untried_function", lambda _: True)
+    monkeypatch.setattr(Deadline, "has_passed", property(lambda _: len(timeouts) > 4))
+    monkeypatch.setattr("dscheck.recording.load._RECONNECT_SECONDS", 0)
+    result = verify(record(OneNode, "read-your-writes", steps=10, clients=1))
+    assert "node 1 answered no write request during recovery" in result.sentence()

@@ -6,8 +6,8 @@ after the last fault has been healed.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from ctypes import Structure, c_bool, c_wchar
+from collections.abc import Iterable, Iterator
+from ctypes import Structure, c_bool, c_int64, c_wchar
 from typing import Final
 from zlib import crc32
 
@@ -23,6 +23,8 @@ class _Slot(Structure):
         ("has_failed", c_bool),
         ("has_succeeded_again", c_bool),
         ("has_failed_again", c_bool),
+        ("timeouts", c_int64),
+        ("last_answered", c_int64),
         ("error", c_wchar * _MAX_ERROR_CHARS),
     )
     name: str
@@ -31,13 +33,16 @@ class _Slot(Structure):
     has_succeeded_again: bool
     """Whether it has succeeded since the recovery phase began."""
     has_failed_again: bool
+    timeouts: int
+    """The calls of the recovery phase that timed out, and began after the last one that was answered."""
+    last_answered: int
     error: str
 
 
 class Attempts(Structure):
     """A fixed-size hash table, keyed by kind of operation.
 
-    Its flags are only ever set, so it needs no lock.
+    Its flags are only ever set, and its counts may be approximate, so it needs no lock.
     """
 
     _fields_ = (("_slots", _Slot * _SLOT_COUNT), ("is_recovering", c_bool))
@@ -60,6 +65,20 @@ class Attempts(Structure):
             slot.error, slot.has_failed = error[:_MAX_ERROR_CHARS], True
             if self.is_recovering:
                 slot.has_failed_again = True
+
+    def record_reply(self, name: str, start: int, error: BaseException | None) -> None:
+        """Record whether a call of the recovery phase, which began at `start`, was answered in time."""
+        slot = self._find_slot(name)
+        if start < slot.last_answered:
+            return
+        if any(isinstance(cause, TimeoutError) for cause in _list_causes(error)):
+            slot.timeouts += 1
+        else:
+            slot.timeouts, slot.last_answered = 0, start
+
+    def count_unanswered(self) -> dict[str, int]:
+        """Return the kinds whose last calls timed out, with the number of those."""
+        return {slot.name: slot.timeouts for slot in self._slots if slot.timeouts}
 
     def never_succeeded(self) -> dict[str, str]:
         """Return the kinds that have only failed, each with its last error."""
@@ -85,3 +104,11 @@ class Attempts(Structure):
             if slot.name == name:
                 return slot
         return _Slot()
+
+
+def _list_causes(error: BaseException | None) -> Iterator[BaseException]:
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        yield error
+        error = error.__cause__ or error.__context__

@@ -6,20 +6,19 @@ run's seed and the client's number decide its choices.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing
-from ctypes import Structure, c_int64
 from itertools import count
 from queue import SimpleQueue
 from random import Random
 from threading import Event
-from time import monotonic_ns
 from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Clock, FinalReads, Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep
 from dscheck.histories.capture.recorder import Recorder
+from dscheck.recording.attempts import Attempts
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.health import count_nodes, name_nodes
 from dscheck.recording.routing import Router
@@ -38,32 +37,6 @@ CLIENT_TIMEOUT_SECONDS: Final = 10.0
 _RECONNECT_SECONDS: Final = 0.05
 """A client's pause after losing its connection."""
 _PROBE_INTERVAL: Final = 20 * MILLISECOND
-
-
-class _Replies(Structure):
-    """How one node has treated its clients in the recovery phase. It is shared between processes."""
-
-    _fields_ = (("timeouts", c_int64), ("last_answered", c_int64))
-    timeouts: int
-    """The number of steps that timed out, and began after the last one that was answered."""
-    last_answered: int
-
-    def add(self, start: int, error: BaseException | None) -> None:
-        """Enter a step, or an attempt at a final read, that began at this value of `monotonic_ns`."""
-        if start < self.last_answered:
-            return
-        if any(isinstance(cause, TimeoutError) for cause in _list_causes(error)):
-            self.timeouts += 1
-        else:
-            self.timeouts, self.last_answered = 0, start
-
-
-def _list_causes(error: BaseException | None) -> Iterator[BaseException]:
-    seen: set[int] = set()
-    while error is not None and id(error) not in seen:
-        seen.add(id(error))
-        yield error
-        error = error.__cause__ or error.__context__
 
 
 class RealLoad(Load):
@@ -88,7 +61,8 @@ class RealLoad(Load):
         self.recorder, self.final_reads = recorder, FinalReads()
         self.progress = allocate_shared(Progress)
         self._names = name_nodes(count_nodes(system))
-        self._replies = [allocate_shared(_Replies) for _ in self._names]
+        self._replies = [allocate_shared(Attempts) for _ in self._names]
+        """How each node treats its own clients."""
         nodes = len(self._names)
         self._first_reader = (clients // nodes + 1) * nodes
         self._unused_number = self._first_reader + nodes
@@ -122,7 +96,8 @@ class RealLoad(Load):
         return self.progress.count_successes()
 
     def begin_recovery(self) -> None:
-        self.progress.attempts.begin_recovery()
+        for attempts in (*self._replies, self.progress.attempts):
+            attempts.begin_recovery()
 
     def list_unrecovered(self) -> Mapping[str, str]:
         return self.progress.attempts.failing_since_recovery()
@@ -132,9 +107,9 @@ class RealLoad(Load):
 
     def list_unanswered(self) -> Sequence[Unanswered]:
         return [
-            Unanswered(name, "request", replies.timeouts)
+            Unanswered(name, f"{kind} request", count)
             for name, replies in zip(self._names, self._replies, strict=True)
-            if replies.timeouts
+            for kind, count in replies.count_unanswered().items()
         ]
 
     def probe(self, node: str) -> None:
@@ -177,7 +152,10 @@ class RealLoad(Load):
         # processes cannot share a counter, so there each client takes its own arithmetic progression
         numbers = self._shared_numbers if self._processes == 1 else count(number, self._unused_number - 1)
         rng = Random(f"{self._seed} {number}")
-        return Client(session, self.recorder, rng, self.progress, numbers, is_final=self._marks_final_reads)
+        replies = self._replies[number % len(self._names)]
+        return Client(
+            session, self.recorder, rng, self.progress, numbers, {}, self._marks_final_reads, replies
+        )
 
     def _run_client(self, number: int, stop_event: Event) -> None:
         """Run workload steps until stopped. Failed operations are recorded and do not end the client."""
@@ -186,40 +164,32 @@ class RealLoad(Load):
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *own_client.session.errors)
         with closing(Router(own_client, number, open_session, nodes, self._unused_number)) as router:
             while not stop_event.wait(pause):
-                client, failure = router.choose_client(), None
+                client = router.choose_client()
                 pause = client.random.expovariate(self._rate / self._client_count) if self._rate else 0.0
-                start, is_recovering = monotonic_ns(), self.progress.attempts.is_recovering
                 try:
                     self._workload.act(client)
                     client.progress.done += 1
                 except expected_errors as error:
-                    failure = error
                     client.handle_error(error)
                     router.handle(error)
                     if not client.session.is_open:
                         pause = max(pause, _RECONNECT_SECONDS)
-                if is_recovering and client is own_client:
-                    self._replies[number % nodes].add(start, failure)
 
     def _run_reader(self, number: int, _: Event) -> None:
         """Make the attempts at the final read of one node, all as one client of the history."""
-        index = number - self._first_reader
-        node, replies = self._names[index], self._replies[index]
+        node = self._names[number - self._first_reader]
         with closing(self._system.session(number)) as session:
             client = self._create_client(number, session)
             expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
             while self._read_requests[node].get():
-                start = monotonic_ns()
                 position = dict(client.memory)  # the workload keeps there how far it has read
                 try:
                     self._workload.finish(client)
                 except expected_errors as error:
                     client.handle_error(error)
-                    replies.add(start, error)
                     if isinstance(error, NotLeader):
                         self.final_reads.redirecting.add(node)
                     self.final_reads.add(node, summarize_error(error), has_advanced=client.memory != position)
                 else:
-                    replies.add(start, None)
                     self.final_reads.add(node)
                 self._reading.discard(node)

@@ -55,7 +55,7 @@ class Router:
         first = self._clients[self._home]
         if node not in self._clients:
             session = self._open_session(self._first_number + node)
-            self._clients[node] = replace(first, session=session, memory={})
+            self._clients[node] = replace(first, session=session, memory={}, _replies=None)
         # Swap the thread's idle process names, so that the history has separate processes for each node.
         thread = first.recorder.client()
         self._idle_processes[self._node], thread.idle = thread.idle, self._idle_processes.get(node, [])

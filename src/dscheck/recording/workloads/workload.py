@@ -9,6 +9,7 @@ from ctypes import Structure, c_int64, c_wchar, sizeof
 from dataclasses import dataclass, field
 from mmap import mmap
 from random import Random
+from time import monotonic_ns
 from typing import Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases
@@ -83,6 +84,8 @@ class Client:
     """State that the workload keeps for this client between steps."""
     is_final: bool = False
     """Whether its reads are marked as final: the system has healed and settled."""
+    _replies: Attempts | None = field(default=None, repr=False)
+    """How its node answers; None while it visits another node."""
 
     def next(self) -> int:
         """Return a number that is unique across all clients of the run."""
@@ -101,13 +104,14 @@ class Client:
         context = self.session.reading if only_reads else self.session.transaction
         transaction = self.recorder.transaction()
         transaction.annotate("final", self.is_final and only_reads)
+        start = monotonic_ns()
         try:
             with transaction, context():
                 yield transaction
         except Exception as error:
-            self.progress.attempts.record_failure(_classify(transaction, only_reads), summarize_error(error))
+            self._record_outcome(_classify(transaction, only_reads), start, error)
             raise
-        self._record_outcome(_classify(transaction, only_reads), transaction)
+        self._record_outcome(_classify(transaction, only_reads), start, transaction)
 
     @contextmanager
     def call(self, function: str, argument: Any = None, *, key: Any = None) -> Iterator[Call]:
@@ -122,15 +126,16 @@ class Client:
             The recorded call. Set its `result`.
         """
         context = self.session.reading if function in _READ_ONLY_FUNCTIONS else self.session.transaction
+        start = monotonic_ns()
         try:
             call = self.recorder.call(function, argument, key=key)
             call.annotate("final", self.is_final and function in _FINAL_FUNCTIONS)
             with call, context():
                 yield call
         except Exception as error:
-            self.progress.attempts.record_failure([str(function)], summarize_error(error))
+            self._record_outcome([str(function)], start, error)
             raise
-        self._record_outcome([str(function)], call)
+        self._record_outcome([str(function)], start, call)
 
     def handle_error(self, error: BaseException) -> None:
         """Prepare for the next call after an error. Raises DscheckError if no retry can succeed."""
@@ -139,13 +144,18 @@ class Client:
         if not isinstance(error, NoEffect):
             self.session.close()
 
-    def _record_outcome(self, kinds: list[str], call: Call) -> None:
-        """Record the outcome of a call that raised nothing. The workload may have set it explicitly."""
-        if call.outcome == "ok":
+    def _record_outcome(self, kinds: list[str], start: int, end: Call | Exception) -> None:
+        """Record a call's error, or else its outcome, which the workload may have set explicitly."""
+        error = end if isinstance(end, Exception) else None
+        if isinstance(end, Exception):
+            self.progress.attempts.record_failure(kinds, summarize_error(end))
+        elif end.outcome == "ok":
             self.progress.attempts.record_success(kinds)
             self.progress.successes += 1
         else:
             self.progress.attempts.record_failure(kinds, "")
+        if self._replies is not None and self._replies.is_recovering and kinds:
+            self._replies.record_reply(kinds[-1], start, error)
 
 
 def _classify(transaction: Transaction, only_reads: bool) -> list[str]:
