@@ -167,3 +167,22 @@ def test_a_step_may_wait_until_the_system_has_recovered_from_the_last() -> None:
     unrecovered = FakeHost(Echo).run(*faults)
     assert len(unrecovered.faults) == 1
     assert "no operation succeeded after the fault kill" in unrecovered.recovery_doubts[0].reason
+
+
+@pytest.mark.parametrize(
+    ("is_silent", "warning"), [(False, "every echo failed"), (True, "let 6 echo requests")]
+)
+def test_a_node_that_breaks_without_a_fault_gets_a_warning(is_silent: bool, warning: str) -> None:
+    class Broken(Echo):
+        count = 0
+
+        def on_echo(self, message: Json) -> None:
+            self.count += 1
+            if self.count == 1 or (is_silent and self.count > 7):
+                super().on_echo(message)
+            elif not is_silent:
+                self.send(message["src"], "error", code=13, in_reply_to=message["body"]["msg_id"])
+
+    calls = [CallStep(number * SECOND, "n0", number) for number in range(8)]
+    [text] = FakeHost(Broken).run(*calls, nodes=1, recovery_timeout=SECOND).account.warnings
+    assert warning in text

@@ -154,7 +154,7 @@ def test_a_triggered_kill_prevents_the_next_message(
 def test_a_fault_begins_even_if_its_trigger_never_comes() -> None:
     run = FakeHost(Echo).run(FaultStep(0, "kill", 0, ("n0",), "message"))
     assert run.faults[0].has_struck
-    assert run.step_descriptions[0].endswith(f"but from {run.faults[0].begin / SECOND:.3f} s")
+    assert run.step_descriptions[0].endswith(f"it began at {run.faults[0].begin / SECOND:.3f} s")
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])

@@ -265,7 +265,7 @@ def test_maelstrom_s_command_line_is_accepted() -> None:
         "test -w echo --node-count 2 --time-limit 1 --rate 50 --concurrency 1 --test-count 1 --latency-dist "
         "uniform --nemesis pause,clock --availability 0.1 --consistency-models linearizable --json -"
     )
-    data = json.loads(dscheck("simulate", *line.split(), "--bin", sys.executable, "Echo").stdout)
+    data = json.loads(dscheck("simulate", *line.split(), "--bin", sys.executable, "--", "Echo").stdout)
     expected = {"nodes": 2, "duration": 10**9, "concurrency": 1, "faults": ["clock", "pause"]}
     assert {name: data["settings"][name] for name in expected} == expected
     assert (data["consistency"], data["command"][1:]) == (["linearizable", "available:0.1"], ["Echo"])
@@ -555,3 +555,8 @@ def test_failed_check_has_a_page_for_the_pytest_plugin() -> None:
     with pytest.raises(AssertionError, match="has a node that exited") as raised:
         run(Crashes).check()
     assert "Sequence diagram of run 0" in raised.value.outcome.to_html()
+
+
+def test_a_mistyped_option_does_not_become_an_argument_of_the_program() -> None:
+    completed = dscheck("simulate", "test", "-w", "echo", "--bin", "node", "\N{EN DASH}-nemesis", "partition")
+    assert (completed.exit_code, "-nemesis' is not an option" in completed.output) == (2, True)

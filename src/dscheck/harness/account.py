@@ -50,6 +50,21 @@ def count_outcomes(lines: Iterable[bytes]) -> dict[str, dict[str, int]]:
     }
 
 
+def count_calls_since_success(lines: Iterable[bytes]) -> dict[str, int]:
+    """For each function that has succeeded in a recorded history, count the calls begun since it last did."""
+    counts: dict[bytes, int] = {}
+    functions: dict[bytes, bytes] = {}
+    for event in filter(None, map(_EVENT.match, lines)):
+        kind, process, function = event.groups()
+        if function:
+            functions[process] = function
+        if kind == b"ok" and process in functions:
+            counts[functions[process]] = 0
+        elif kind == b"invoke" and function in counts:
+            counts[function] += 1
+    return {json.loads(name): count for name, count in counts.items()}
+
+
 def list_exercises(
     outcomes: Mapping[str, Mapping[str, int]], faults: Mapping[str, Sequence[Injection]]
 ) -> Iterator[Exercise]:

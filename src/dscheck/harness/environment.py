@@ -169,7 +169,7 @@ class Load(ABC):
 
     @abstractmethod
     def list_unrecovered(self) -> Mapping[str, str]:
-        """Return the functions that once succeeded, but not since the last fault, with their last errors."""
+        """Return the functions that once succeeded but no longer do, with their last errors."""
 
     @abstractmethod
     def list_unanswered(self) -> Sequence[Unanswered]:

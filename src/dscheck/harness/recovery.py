@@ -68,7 +68,7 @@ class Recovery:
             self._finish()
 
     def _list_nodes_to_probe(self) -> list[str]:
-        if self._had_faults and self._load.list_unrecovered():
+        if self._load.list_unrecovered():
             return list(self._nodes.names)
         return list(self._load.list_owing_nodes())
 

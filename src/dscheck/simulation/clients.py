@@ -220,7 +220,7 @@ class Clients:
     def _time_out(self, client: str, msg_id: int) -> None:
         if (client, msg_id) in self._waiting:
             step, request = self._waiting.pop((client, msg_id))
-            request.has_timed_out = True
+            self.requests.add_timeout(request)
             message = f"{step.client.node} did not reply in time"
             if client in self._unmatched:
                 message += f'; {quote(self._unmatched[client])} has no integer "in_reply_to"'

@@ -157,7 +157,7 @@ def describe_injection(injection: Injection) -> str:
     if step.trigger not in _TRIGGER_WORDS:
         return text
     if not injection.watched_node:
-        return f"{text}, but from {fault.begin / SECOND:.3f} s"
+        return f"{text}; its trigger did not come, so it began at {fault.begin / SECOND:.3f} s"
     verb, noun = _TRIGGER_WORDS[step.trigger]
     events = f"a {noun}" if step.trigger_count == 1 else f"{step.trigger_count} {noun}s"
     return f"{text}, as soon as {injection.watched_node} has {verb} {events}"

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from dscheck.common.option_names import format_option
-from dscheck.harness.account import count_outcomes
+from dscheck.harness.account import count_calls_since_success, count_outcomes
 from dscheck.harness.environment import Load, Unanswered
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep
 from dscheck.harness.recovery import MIN_IGNORED
@@ -16,6 +16,8 @@ from dscheck.simulation.trace import RunEnded
 from dscheck.simulation.world import World
 
 _PROBE_INTERVAL: Final = 100 * MILLISECOND
+_MIN_FAILURES: Final = 5
+"""Without a fault, a function is tried further if so many of its last calls have not succeeded."""
 _MAX_REQUESTS: Final = 10
 """A step or final read may consist of many requests, so it gets the time limit this many times."""
 
@@ -29,7 +31,8 @@ class SimulatedLoad(Load):
         self.recorder, self.final_reads = world.clients.recorder, world.clients.final_reads
         self.advice_on_answers = (
             "; a node that cannot serve a request should reply with error 11, "
-            f"and a slow one needs a higher {format_option('reply_timeout')}"
+            f"and a slow one needs a higher {format_option('reply_timeout')} "
+            f"or a lower {format_option('concurrency')}"
         )
         self._start = 0
         """When the recovery phase began."""
@@ -57,7 +60,10 @@ class SimulatedLoad(Load):
 
     def list_unrecovered(self) -> Mapping[str, str]:
         if self._nodes.last_heal_line is None:
-            return {}
+            if self._world.settings.revision == 1:
+                return {}
+            counts = count_calls_since_success(self._clients.recorder.lines)
+            return {name: "" for name, count in counts.items() if count >= _MIN_FAILURES}
         earlier, successes = self._earlier_successes, self._count_by_function()
         if successes == earlier:
             return {"operation": ""}

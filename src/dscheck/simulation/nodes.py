@@ -202,6 +202,10 @@ class Node:
             request = process.setup[0]["type"]
             text = f"did not answer {request} within {duration}"
             advice = f'send {request}_ok to {SETUP_CLIENT} with "in_reply_to", and flush standard output'
+            if self._incarnation:
+                advice = (
+                    "it had been restarted, so if it waits for a peer, it must repeat a request that is lost"
+                )
         else:
             text = f"sent nothing in the {duration} of recovery, although it received requests"
             advice = "look for a deadlock, a wait without a timeout, or standard output that is not flushed"

@@ -7,7 +7,7 @@ may be stuck in either of the others, and must answer a fourth.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -37,6 +37,14 @@ class _Traffic:
 class RequestLog:
     def __init__(self) -> None:
         self._traffic = defaultdict[Target, _Traffic](_Traffic)
+        self._first_replies: dict[Target, int] = {}
+        self.ignored = Counter[Target]()
+        """The requests that timed out after the node had started up, and had answered one like them."""
+
+    def add_timeout(self, request: Request) -> None:
+        request.has_timed_out = True
+        if self._first_replies.get(request.target, request.sent) < request.sent:
+            self.ignored[request.target] += 1
 
     def add_request(self, target: Target, now: int) -> Request:
         request, traffic = Request(target, now), self._traffic[target]
@@ -46,6 +54,7 @@ class RequestLog:
 
     def add_reply(self, request: Request, now: int) -> None:
         traffic, earliest = self._traffic[request.target], request.sent - _REORDERING_TIME
+        self._first_replies.setdefault(request.target, now)
         unsettled = [one for one in traffic.unsettled if one is not request and one.sent > earliest]
         self._traffic[request.target] = _Traffic(unsettled, now)
 

@@ -15,7 +15,7 @@ from dscheck.harness.account import list_exercises
 from dscheck.harness.environment import Environment
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.plan import SECOND, CallStep, Plan, Step, get_fault_kind
-from dscheck.harness.recovery import RecoveryRules
+from dscheck.harness.recovery import MIN_IGNORED, RecoveryRules
 from dscheck.harness.run import Harness
 from dscheck.histories.history import NODE_FAILURES, NodeFailure
 from dscheck.simulation.events import EventQueue
@@ -175,7 +175,14 @@ class _Execution:
                 for name in self._world.settings.faults
                 if get_fault_kind(name) in VIRTUAL_FAULTS
             ]
-        return Account(exercised=tuple(exercised), untested=tuple(doubts))
+        ignored = {} if begun or self._cause else self._world.clients.requests.ignored
+        warnings = (
+            f"{node} let {number:,} {kind} requests time out without any fault; "
+            "look for a deadlock or an overload"
+            for (node, kind), number in ignored.items()
+            if number >= MIN_IGNORED
+        )
+        return Account(exercised=tuple(exercised), untested=tuple(doubts), warnings=tuple(warnings))
 
 
 def _compute_digest(messages: Sequence[Message], history: bytes) -> str:

@@ -61,8 +61,8 @@ _maelstrom_options: Final = stack(
 """Those that are more than another name for one of ours."""
 
 
-def _translate_maelstrom_options(values: dict[str, Any]) -> None:
-    """Replace the values of `_maelstrom_options`. After --bin, further words are the program's arguments."""
+def _translate_maelstrom_options(values: dict[str, Any], own_words: int) -> None:
+    """Replace the values of `_maelstrom_options`. The last `own_words`, after --, belong to the program."""
     words = [word for word in (values["workload"], *values["command"]) if word is not None]
     workload, program = values.pop("named_workload"), values.pop("program")
     if words[:1] == ["test"] and (workload or program):  # Maelstrom's subcommand
@@ -70,6 +70,10 @@ def _translate_maelstrom_options(values: dict[str, Any]) -> None:
     if workload is None and words:
         workload = words.pop(0)
     if program is not None:
+        if len(words) > own_words:  # such as an option with an en dash, as copied from a web page
+            raise click.UsageError(
+                f"{words[0]!r} is not an option: correct it, or put -- before the arguments of your program"
+            )
         words.insert(0, os.path.abspath(program) if os.path.isfile(program) else program)
     values.update(workload=workload, command=tuple(words))
     values["faults"] += tuple(name for names in values.pop("nemesis") for name in names)
@@ -81,6 +85,7 @@ class _SimulateCommand(SectionedCommand):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Explain an unknown option that is Maelstrom's, or that may be the node's."""
         has_separator = "--" in args
+        own_words = len(args) - args.index("--") - 1 if has_separator else 0
         try:
             rest = super().parse_args(ctx, args)
         except click.NoSuchOption as error:
@@ -92,7 +97,7 @@ class _SimulateCommand(SectionedCommand):
             hint = "If it is an option of your program, put -- before the program."
             raise click.UsageError(f"{error.format_message()} {hint}", ctx) from None
         if not ctx.resilient_parsing:
-            _translate_maelstrom_options(ctx.params)
+            _translate_maelstrom_options(ctx.params, own_words)
         return rest
 
 
@@ -137,7 +142,7 @@ def simulate(
 
     The program can be in any language, and speaks Maelstrom's protocol on its standard streams. WORKLOAD is
     echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, txn-list-append, txn-rw-register,
-    kafka, or a file such as ./mine.py. Maelstrom's options, such as -w and --bin, work too.
+    kafka, or a file such as ./mine.py. Most of Maelstrom's options, such as -w and --bin, work too.
 
     \b
     For example:
