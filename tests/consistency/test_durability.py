@@ -167,6 +167,8 @@ UNKNOWN = {"type": "info"}
             "eventual",
             [*REVERTING, on("x", W1), on("x", W2), KILL, final(1, key="x"), final(3, key="y")],
         ),
+        ("doubt", "register", SEQUENTIAL, [W1, KILL, W2, call("read", None, 1), KILL, final(1)]),
+        ("doubt", "register", SEQUENTIAL, [KILL, W1, W2, WAIT, final(1)]),
         # replicas may lag
         ("warning", "set", SEQUENTIAL, [call("add", 1), WAIT, final([]), final([1])]),
         ("doubt", "set", SEQUENTIAL, [call("add", 1), KILL, final([]), final([1])]),

@@ -30,7 +30,18 @@ CRASH = (
 def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("plans") / "run"
     assert (
-        dscheck("record", "sqlite", *LOAD, *CRASH, "--fault-duration", "0.01s", "--into", folder).exit_code
+        dscheck(
+            "record",
+            "sqlite",
+            *LOAD,
+            *CRASH,
+            "--fault-duration",
+            "0.01s",
+            "--setting",
+            "synchronous=off",
+            "--into",
+            folder,
+        ).exit_code
         == 0
     )
     return folder
@@ -46,13 +57,17 @@ def list_faults(folder: Path) -> list[tuple[str, int, tuple[str, ...]]]:
 
 
 def test_a_plan_supplies_the_faults_and_the_options_that_are_not_given(saved: Path) -> None:
-    completed = dscheck(
-        "record", "sqlite", "--plan", saved, *CRASH, "--keys", 5, "--seed", 8, "--into", "again"
-    )
+    changes = ("--keys", 5, "--seed", 8, "--setting", "cache_size=100")
+    completed = dscheck("record", "sqlite", "--plan", saved, *CRASH[:-2], *changes, "--into", "again")
     assert completed.exit_code == 0, completed.output
     assert list_faults(Path("again")) == list_faults(saved) != []
     first, second = (json.loads((folder / "run.json").read_text()) for folder in (saved, Path("again")))
-    assert {name for name in first if first[name] != second[name]} - {"account"} == {"keys", "seed"}
+    assert {name for name in first if first[name] != second[name]} - {"account"} == {
+        "keys",
+        "seed",
+        "server_settings",
+    }
+    assert second["server_settings"] == {"synchronous": "off", "cache_size": "100"}
     assert "zebra" not in (saved / "plan.json").read_text()
 
 
@@ -90,7 +105,7 @@ def test_a_replay_that_passes_is_undecided() -> None:
     completed = dscheck("replay", "run", "--into", "again")
     assert (completed.exit_code, "is linearizable" in completed.output) == (3, True), completed.output
     Path("run/plan.json").unlink()
-    assert "0.3.0 and earlier saved none" in dscheck("replay", "run").output
+    assert "an earlier release saved none" in dscheck("replay", "run").output
 
 
 @pytest.mark.exhaustive

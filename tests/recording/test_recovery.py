@@ -355,7 +355,7 @@ def test_a_node_may_refuse_requests_but_must_answer_them(record, error, verdict,
     monkeypatch.setattr("dscheck.recording.run._RETRY_INTERVAL", 0)
     result = verify(record(TwoNodes, "read-your-writes", steps=5, clients=1))
     assert result.verdict is verdict
-    assert "the final read of node 1 did not complete" in str(result.account.warnings)
+    assert "the final read of node 1 did not complete" in str(result)
 
 
 def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkeypatch) -> None:

@@ -21,7 +21,7 @@ from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, 
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import CRASH_FREE, Verification
 from dscheck.consistency.verify import verify
-from dscheck.histories.history import OK, WHOLE_FINAL_READS, History
+from dscheck.histories.history import WHOLE_FINAL_READS, History
 from dscheck.histories.reading import read
 from dscheck.recording.systems.system import System
 
@@ -120,10 +120,8 @@ def _check_level(history: History, system: type[System], level: str, limit: floa
 
 
 def _include_divergence(result: Verification, history: History, limit: float) -> Verification:
-    """Add the level `eventual` if the final reads of several nodes violate it after a fault."""
+    """Add the level `eventual` if the final reads violate it after a fault."""
     if history.final is None or not history.events or result.abort_reason:
-        return result
-    if len(set(history.process[history.final & (history.outcome == OK)].tolist())) < 2:
         return result
     if {"linearizable", "strict-serializable"}.intersection(result.strongest_satisfied):
         return result

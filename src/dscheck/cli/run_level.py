@@ -33,7 +33,10 @@ def remark_on_run_level(result: Verification, folder: Path) -> Verification:
         remark += f" ({level})"
     if verdict := next((one.verdict for one in result.level_results if one.level == level), None):
         state = "holds" if verdict is Verdict.HOLDS else f"is {verdict}"
-        remark += f", which {state}; to check that level, use --consistency {name}"
+        if verdict is Verdict.HOLDS and result.history.metadata.has_whole_final_reads:
+            remark += f", which holds apart from any lost write; to check both, use --consistency {name}"
+        else:
+            remark += f", which {state}; to check that level, use --consistency {name}"
     return replace(result, remarks=(*result.remarks, remark))
 
 

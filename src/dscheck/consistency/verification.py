@@ -205,9 +205,9 @@ class Verification(Outcome):
         if not self.account.strict:  # otherwise the warnings are among the doubts
             # A violation does not depend on the caveats of other levels.
             is_brief = self.verdict is Verdict.VIOLATED and not verbose
-            facts += map(
-                Fact.warning, level_table.list_warnings(self._requested if is_brief else self.level_results)
-            )
+            warnings = level_table.list_warnings(self._requested if is_brief else self.level_results)
+            of_run = self.history.account.warnings
+            facts += map(Fact.warning, dict.fromkeys((*of_run, *warnings)))
         return [fact._replace(text=shorten_words(fact.text)) for fact in facts]
 
     def _format_levels(self, *, verbose: bool) -> Iterator[Line]:

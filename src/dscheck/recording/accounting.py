@@ -32,9 +32,10 @@ def build_account(
     load: RealLoad,
     faults: Sequence[str | CommandFault],
     *,
-    has_finding: bool,
+    has_failure: bool,
+    was_cut_short: bool,
 ) -> Account:
-    """Return the account of a closed history. A finding has ended the run, so faults may be missing."""
+    """Return the account of a closed history. A failed node or a client's finding ends the faults early."""
     with history.open("rb") as lines:
         outcomes = count_outcomes(lines)
     commands = [fault.name for fault in faults if isinstance(fault, CommandFault)]
@@ -48,7 +49,9 @@ def build_account(
     calls = Account(
         exercised=tuple(exercised), untested=tuple(_find_failing_functions(outcomes, load.progress.attempts))
     )
-    doubts = () if has_finding else tuple(_find_ineffective_faults(injections, commands))
+    if was_cut_short:
+        return calls + Account(untested=(Doubt("a finding ended the run before its final reads"),))
+    doubts = () if has_failure else tuple(_find_ineffective_faults(injections, commands))
     return calls + harness.build_account() + Account(untested=doubts)
 
 

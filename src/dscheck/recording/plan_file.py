@@ -35,6 +35,7 @@ _SHAPE: Final = {
     "workload": str,
     "load_options": _LOAD_OPTIONS,
     "commands": [str],
+    "node_names": [str],
     "plan": dict,
 }
 SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
@@ -52,6 +53,8 @@ class SavedPlan(NamedTuple):
     load_options: Mapping[str, Any]
     commands: list[str]
     """The names of the faults that a user's commands inject."""
+    node_names: list[str]
+    """The names of the nodes in those commands, if the user has chosen them."""
     plan: Plan
 
     @property
@@ -83,7 +86,9 @@ def read_plan(path: Path) -> SavedPlan:
     """Read a plan, or the one in a run's folder, without running any code. Raises StoredFileError."""
     file = path / PLAN_FILE if path.is_dir() else path
     if path.is_dir() and not file.exists():
-        raise StoredFileError(f"{path} has no {PLAN_FILE}: runs of dscheck 0.3.0 and earlier saved none")
+        raise StoredFileError(
+            f"{path} has no {PLAN_FILE}: a run of an earlier release saved none, so record again"
+        )
     stored = RECORDING_PLAN.read(file, _SHAPE, _FIX)
     try:
         plan = Plan.from_json(stored["plan"])

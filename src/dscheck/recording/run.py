@@ -175,6 +175,10 @@ class Run:
                     report(f"{command.name} can hit only the {count} named nodes, of {len(names)}")
         if self.plan:
             check_steps(self.plan, targets)
+            if (
+                seconds := max((step.time for step in self.plan.steps), default=0) / SECOND
+            ) > self.seconds + 10:
+                report(f"the run lasts until the plan's last step, at {seconds:.0f} s")
 
     def _validate(self) -> None:
         if (needs := self.workload.needs) not in self.database.offers:
@@ -272,7 +276,7 @@ class Run:
         finally:
             failures = nodes.collect_failures(self._redact)
             account = build_account(
-                history, harness, load, self.faults, has_finding=bool(failures or findings)
+                history, harness, load, self.faults, has_failure=bool(failures), was_cut_short=bool(findings)
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             account = redact_account(account, self._redact) + Account(
@@ -341,6 +345,7 @@ class Run:
             workload=format_source(type(self.workload), WORKLOADS, "dscheck.recording.workloads"),
             load_options={name: values[name] for name in LOAD_OPTIONS},
             commands=[command.name for command in self._commands],
+            node_names=[name for command in self._commands[:1] for name in command.nodes],
             plan=plan,
         )
         write_plan(folder, saved)

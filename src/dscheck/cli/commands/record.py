@@ -301,7 +301,11 @@ def _report_run(
     run_info = RUN.read(history.with_name("run.json"), fields, "record again")
     errors = [Line("note", f"last error: {run_info['last_error']}")] if run_info["last_error"] else []
     if check is None:  # otherwise the account is part of the result
-        show([*Account.from_json(run_info["account"]).lines(), *errors], err=True)
+        account = Account.from_json(run_info["account"])
+        show(
+            [*account.lines(), *(Line("warning", f"warning: {text}") for text in account.warnings), *errors],
+            err=True,
+        )
         return Verdict.VIOLATED.exit_code if run_info.get(NODE_FAILURES) or run_info.get(FINDINGS) else 0
     result = check(history.parent, run_info["level"])
     write_text(history.with_name("verdict.json"), render_json(result))

@@ -18,7 +18,7 @@ _TIMES: Final = click.FloatRange(0, 10**9)
 def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, Any]) -> dict[str, Any]:
     """Return `options` with the plan's faults, and its values for the options that were not given.
 
-    The level, program and settings of a plan apply only to its own system.
+    The level, program and settings of a plan apply only to its own system. Given settings are added.
     """
     saved = read_plan(path)
     if options["faults"]:
@@ -33,6 +33,7 @@ def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, A
     if extra := given - planned:
         raise DscheckError(f"the plan has no step of the fault {min(extra)}: remove that `--fault-command`")
     stored = {**saved.load_options, "name": saved.workload, "seed": saved.plan.seed}
+    stored["node_names"] = ",".join(saved.node_names) if saved.node_names and given else None
     stored |= saved.system_options if system == saved.system else {"nodes": saved.system_options["nodes"]}
     stored["nodes"] = stored["nodes"] or None
     values = {
@@ -41,6 +42,7 @@ def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, A
         if ctx.get_parameter_source(name) is ParameterSource.DEFAULT
     }
     _check_ranges(ctx, values, path)
+    values["server_settings"] = {**stored.get("server_settings", {}), **options["server_settings"]}
     faults = tuple(name for name in saved.faults if name in FAULTS and name not in given)
     return {**options, **values, "faults": faults, "plan": saved.plan}
 

@@ -122,7 +122,7 @@ def _is_total_kept(accounts: Sequence[Cell]) -> bool:
 
 def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) -> Durability:
     doubts = _doubt_unread(list(finder.iter_unread()))
-    missing = list(finder.iter_losses(NEVER))
+    missing = list(finder.iter_possible_losses())
     if not missing:
         return Durability(doubts=doubts)
     newest = finder.find_newest_visible()

@@ -9,6 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from copy import copy
 from functools import cached_property
 from itertools import accumulate
 from math import inf
@@ -54,6 +55,7 @@ class LossFinder:
         self._invoked: list[int] = history.invoked.tolist()
         self._returned: list[int] = history.returned.tolist()
         self._is_final: list[bool] = history.final.tolist()
+        self._is_suspicious = False
 
     def iter_unread(self) -> Iterator[Cell]:
         """Yield the cells that have an acknowledged write, but no final read."""
@@ -86,6 +88,12 @@ class LossFinder:
                 check = self._check_sum if cell.is_sum else self._check_register
                 if required and (loss := check(cell, required, reads)):
                     yield loss
+
+    def iter_possible_losses(self) -> Iterator[Loss]:
+        """Also yield overwritten values that are no proof, because the system may reorder writes."""
+        finder = copy(self)
+        finder._is_suspicious = True
+        return finder.iter_losses(NEVER)
 
     def _list_final_reads(self, cell: Cell) -> list[Access]:
         return [read for read in cell.reads if self._is_final[read.row]]
@@ -158,7 +166,11 @@ class LossFinder:
         source = sources.get(_identify(read.value))
         if source is None or source.end > self._invoked[proof] or source.row == write.row:
             return False
-        return source.row < 0 or (self._precedes_fault(write.row) and self._follows_real_time)
+        if source.row < 0:
+            return True
+        if self._is_suspicious:
+            return self._followed_real_time_at_first
+        return self._precedes_fault(write.row) and self._follows_real_time
 
     def _precedes_fault(self, row: int) -> bool:
         return any(event.end > self._invoked[row] for event in self._history.events)
@@ -179,18 +191,26 @@ class LossFinder:
         """
         if self._is_replicated and not self._orders_writes:
             return False
-        return all(source.row < 0 for source in self._reverted_sources)
+        return all(source.row < 0 for _, source in self._reversions)
+
+    @cached_property
+    def _followed_real_time_at_first(self) -> bool:
+        """The same until the first fault, which may be the cause of what came later."""
+        if not self._history.events or (self._is_replicated and not self._orders_writes):
+            return False
+        first_fault = min(event.begin for event in self._history.events)
+        return all(source.row < 0 or self._returned[row] > first_fault for row, source in self._reversions)
 
     @property
     def _has_fresh_reads(self) -> bool:
-        return not (self._is_replicated or self._reverted_sources)
+        return not (self._is_replicated or self._reversions)
 
     @cached_property
-    def _reverted_sources(self) -> list[_Source]:
-        return [source for cell in self._cells for source in self._iter_reverted(cell)]
+    def _reversions(self) -> list[tuple[int, _Source]]:
+        return [reversion for cell in self._cells for reversion in self._iter_reverted(cell)]
 
-    def _iter_reverted(self, cell: Cell) -> Iterator[_Source]:
-        """Yield the writes that were read, without a fault, after a newer one was known.
+    def _iter_reverted(self, cell: Cell) -> Iterator[tuple[int, _Source]]:
+        """Yield each read of a write, with that write, if a newer one was known and no fault came between.
 
         Among replicas, it must have been known to the same process.
         """
@@ -210,7 +230,7 @@ class LossFinder:
             for row, source in group:
                 known = newest[bisect_left(ends, self._invoked[row])]
                 if source.end < known and not self._has_fault_between(known, self._returned[row]):
-                    yield source
+                    yield row, source
 
     def _has_fault_between(self, begin: int, end: int) -> bool:
         return any(event.begin < end and begin < event.end for event in self._history.events)
