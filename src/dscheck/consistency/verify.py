@@ -148,10 +148,11 @@ def run(
             lambda one: verify_out_of_core(paths, one, _ignore if one.keeps_acknowledgements else on_read),
             request,
         )
+    is_own_type = None if is_own(request.model) else False  # see `has_own_functions`
     try:
         with (
             _enforce_limits(clock, request, is_small=all(map(_is_small, paths))),
-            use_own_functions(has_undeclared_functions(request.model)),
+            use_own_functions(has_undeclared_functions(request.model) or is_own_type),
         ):
             history = _choose_datatype(to_history(source, **request.reader_options), request)
     except (LimitReached, MemoryError) as reached:

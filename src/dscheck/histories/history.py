@@ -327,6 +327,11 @@ class History:
         file, line = self.locate(row)
         return HistoryError(problem, file=file, line=line, fix=fix)
 
+    @property
+    def is_foreign(self) -> bool:
+        """Whether it comes from a table or a mapping, and so from a log whose meaning may be misread."""
+        return self.format in ("csv", "json", "xlsx", "parquet", "sqlite", "duckdb", "mapping")
+
     def calls(self, *functions: str) -> npt.NDArray[np.bool_]:
         """Return a mask of the rows that call one of these functions."""
         return np.array([name in functions for name in self.functions], np.bool_)[self.function]

@@ -44,6 +44,10 @@ def with_misread_values(history: History) -> History:
         cause = "the column or field of the results, since no read returns a value"
         remedy = f"if the results were read correctly, use {format_option('allow_vacuous', 'True')}"
         return with_alternative_on_keys(history, Alternative(cause, remedy))
+    if _expects_unwritten_values(history, accesses.written):
+        cause = "the expected values of cas, since none of them was written"
+        remedy = 'if they are versions, give the argument {"value": ..., "if_version": ...} in a mapping'
+        return with_alternative_on_keys(history, Alternative(cause, remedy))
     if not is_unwritten.any():
         return history
     value = history.values.value
@@ -89,6 +93,15 @@ def _list_accesses(history: History) -> _Accesses | None:
     decoded = map(history.values.value, np.unique(history.argument[pairs]).tolist())
     new = [history.values.code(pair[-1]) for pair in decoded if isinstance(pair, tuple) and pair]
     return _Accesses(np.append(written, np.array(new, np.int64)), history.result[is_hit], history.key[is_hit])
+
+
+def _expects_unwritten_values(history: History, written: Codes) -> bool:
+    """Return whether the calls of `cas`, successful or not, expect several values, and no written one."""
+    declared = meanings(history.functions)
+    names = (name for name, one in declared.items() if one.argument is ArgumentKind.OLD_AND_NEW)
+    pairs = map(history.values.value, history.argument[history.calls(*names)][: 10 * _SAMPLE].tolist())
+    expected = {history.values.code(pair[0]) for pair in pairs if isinstance(pair, tuple) and pair} - {NIL}
+    return len(expected) >= _SEVERAL and not np.isin(written, list(expected)).any()
 
 
 def _get_stored(value: Any) -> Any:

@@ -94,11 +94,14 @@ _current: ContextVar[Vocabulary | None] = ContextVar("vocabulary", default=None)
 
 
 has_own_functions: Final[ContextVar[bool | None]] = ContextVar("own functions", default=None)
-"""Whether the input is read for a user's specification; None if it is not read for a check."""
+"""Whether the input is read for a user's specification.
+
+None if it is not read for a check, or if that specification declares its functions.
+"""
 
 
 @contextmanager
-def use_own_functions(is_own: bool) -> Iterator[None]:
+def use_own_functions(is_own: bool | None) -> Iterator[None]:
     """Set `has_own_functions` for the readers in this block."""
     token = has_own_functions.set(is_own)
     try:

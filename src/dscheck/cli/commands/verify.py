@@ -36,7 +36,9 @@ from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import run
+from dscheck.histories.errors import advise_draft
 from dscheck.histories.formats.encoding import from_json, parse_fraction
+from dscheck.histories.history import History
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _outputs: Final = Outputs(
@@ -110,8 +112,20 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     output_files = _outputs.pop_files(options, inputs=[*paths, *code])
     request = _build_request(options)
     budget = Budget(Limits(seconds=request.time))
+    advice: list[str] = []
+
+    def on_read(history: History) -> None:
+        show_warnings(history)
+        if history.is_foreign and "mapping" not in request.reader_options:
+            advice.append(f"If the log was misread, {advise_draft()}.")
+
     with located_errors(), options_as_flags("--format"):
-        result = run(paths, request, on_read=show_warnings)
+        try:
+            result = run(paths, request, on_read=on_read)
+        except DscheckError as error:
+            if advice and not code:
+                raise DscheckError(f"{str(error).removesuffix('.')}. {advice[0]}") from error
+            raise
     if not request.consistency and len(paths) == 1 and (paths[0] / "run.json").is_file():
         from dscheck.cli.run_level import remark_on_run_level  # lazily: it loads the systems
 
@@ -124,6 +138,9 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
         click.echo(f"{reached} before the report was complete", err=True)
     if not request.is_partitioned and _may_succeed_out_of_core(result):
         click.echo("use --disk DIR to check linearizability in partitions that fit in memory", err=True)
+    has_question = result.account.doubts or any(level.question for level in result.level_results)
+    if advice and has_question and result.verdict is Verdict.UNDECIDED:
+        click.echo(advice[0], err=True)
     ctx.exit(result.exit_code)
 
 

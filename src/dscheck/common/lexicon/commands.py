@@ -61,6 +61,7 @@ FUNCTION_BY_VERB: Final = {
     "srem": "remove",
     "sismember": "contains",
     "smembers": "members",
+    "setnx": "set",
     "select": "read",
     "update": "write",
     "replace": "write",
@@ -74,6 +75,8 @@ FUNCTION_BY_VERB: Final = {
     "compare_exchange": "cas",
 }
 """The functions that some commands of Redis and SQL, and some other verbs, probably stand for."""
+COUNTING_COMMANDS: Final = word_set("sadd srem")
+"""These return the number of elements that they added or removed."""
 EXISTENCE_METHODS: Final = {"PUT": "add", "DELETE": "remove", "HEAD": "contains"}
 """Without GET, a log of HTTP shows no content: the objects that exist are the elements of a set."""
 
@@ -97,6 +100,10 @@ STORE_FUNCTIONS: Final = {name: function for function, names in STORE_COMMANDS.i
 """The function of each command."""
 CREATING_COMMANDS: Final = ("setnx", "putifabsent")
 """The commands that write only if the key is absent."""
+CREATING_VERBS: Final = word_set("add insert create")
+"""Beside a plain write, these probably do that too, as in memcached."""
+CREATING_ENDINGS: Final = ("ifnotexists", "ifabsent", "ifmissing")
+"""So does any command that ends in one of these."""
 EXPIRING_COMMANDS: Final = {
     "setex": "s",
     "expire": "s",

@@ -36,7 +36,7 @@ _STORE_HEADERS: Final = {
     "if_present": "ifpresent ifexists onlyifpresent xx",
     "if_value": "ifvalue expected expectedvalue",
     "if_match": "ifmatch ifversion ifrevision ifgenerationmatch expectedversion expectedrevision "
-    "expectedmodrevision expectedgeneration expectedetag",
+    "expectedmodrevision expectedgeneration expectedetag comparerevision comparemodrevision compareversion",
     "if_none_match": "ifnonematch",
     "version": "etag version rowversion resourceversion generation",
     "mod_revision": "modrevision modrev",

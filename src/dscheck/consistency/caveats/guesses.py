@@ -13,6 +13,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.interpretation.acknowledgements import list_result_kinds, restore_echoes
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import Reading
@@ -20,8 +21,9 @@ from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.alternatives import Change
 from dscheck.histories.capture.options import mark_affected
-from dscheck.histories.history import SCAN, Alternative, select_rows
-from dscheck.histories.values import NIL
+from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
+from dscheck.histories.values import COMPOUND, NIL
+from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
 
@@ -41,6 +43,7 @@ def iter_readings(
         yield from _iter_type_readings(state, {result.verdict for result in results})
     if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
         yield from iter_echo_readings(state)
+        yield from _iter_count_readings(state)
         yield from iter_version_readings(state, results)
     if state.decisions.is_initial_unknown and has_beginning:
         yield MISSING_WRITES
@@ -55,6 +58,32 @@ def iter_readings(
 
 def _change_input(change: Change, state: Interpretation) -> list[Interpretation]:
     return [state.decisions.apply_to(change(state.source))]
+
+
+def _iter_count_readings(state: Interpretation) -> Iterator[Reading]:
+    """Yield the reading in which the unchecked results 1 and 0 say whether a call changed something."""
+    history, specification = state.history, state.decisions.specification
+    if specification is None:
+        return
+    results, rows = restore_echoes(state.source).result, np.zeros(len(history), np.bool_)
+    for name, kind in list_result_kinds(specification).items():
+        if kind is ResultKind.CHANGED:
+            dropped = history.calls(name) & (history.outcome == OK) & (history.result == NIL)
+            dropped &= (results >= 0) & (results < COMPOUND)  # the integers
+            is_echo = (results == history.argument)[dropped].all()
+            if not is_echo and np.unique(results[dropped]).tolist() == [0, 1]:
+                rows |= dropped
+    if not rows.any():
+        return
+    flags = np.where(results == 1, history.values.code(True), history.values.code(False))
+    reason = "they are wrong if 1 means that the call changed something, and 0 that it did not"
+    remedy = "record true and false for that, also in a mapping, or null if they only acknowledge the call"
+    doubt = Omission("the results 0 and 1", int(rows.sum()), reason, remedy, may_hide_violation=True)
+
+    def change(source: History) -> History:
+        return replace(source, result=np.where(rows, flags, source.result))
+
+    yield Reading(reason, remedy, partial(_change_input, change), (doubt,))
 
 
 def _iter_type_readings(state: Interpretation, verdicts: Container[Verdict]) -> Iterator[Reading]:

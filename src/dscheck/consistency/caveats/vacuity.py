@@ -44,6 +44,8 @@ _SAMPLE_RADIUS: Final = 500
 """The number of operations on each side of a history's midpoint that are examined first."""
 _MAX_ROLLBACK_TRIALS: Final = 100
 _REMEDY: Final = "find out why the operations failed or timed out, and record again"
+_LOG_REMEDY: Final = f"check how the log's outcomes and errors were read; if that is right, {_REMEDY}"
+_SEVERAL_READS: Final = 5
 _VALUES_REMEDY: Final = "record each argument and result; in a table, check which columns were read as those"
 
 
@@ -147,6 +149,9 @@ def build_account(
         doubts = measure_activity(history, decisions, check, left_out).list_doubts(decisions)
     else:
         doubts = _measure_values(history, decisions).list_doubts(decisions)
+    if history.is_foreign:
+        doubts = tuple(replace(one, remedy=_LOG_REMEDY) if one.remedy == _REMEDY else one for one in doubts)
+        doubts = doubts or _doubt_unknown_reads(history, decisions)
     guesses = (Guess("format", history.format, "--format"), Guess("model", decisions.datatype, "--model"))
     counted = Account(
         exercised=(
@@ -158,6 +163,15 @@ def build_account(
     if len(history.functions) == 1:  # a recorder's counts for the only function would repeat the total
         own = replace(own, exercised=tuple(exercise for exercise in own.exercised if exercise.parts != parts))
     return Account(guesses=guesses[1:] if history.format in ("built", "mapping") else guesses) + own + counted
+
+
+def _doubt_unknown_reads(history: History, decisions: Decisions) -> tuple[Doubt, ...]:
+    """Return a doubt if no read succeeded, and several are unknown: their replies may pass for errors."""
+    declared = declared_functions(decisions.specification or decisions.datatype).values()
+    outcomes = history.outcome[history.calls(*(one.name for one in declared if one.effect is Effect.READ))]
+    if (outcomes == OK).any() or (outcomes == INFO).sum() < _SEVERAL_READS:
+        return ()
+    return (Doubt("no read succeeded, so their outcomes may have been misread", _LOG_REMEDY),)
 
 
 def count_outcomes(history: History, left_out: Rows | None = None) -> dict[str, int]:

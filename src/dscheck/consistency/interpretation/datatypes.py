@@ -16,7 +16,7 @@ from dscheck.consistency.deliveries.records import has_transactions
 from dscheck.consistency.interpretation.initial_values import apply_initial_value
 from dscheck.consistency.interpretation.locks import has_tokens
 from dscheck.histories.accounting import list_other_warnings
-from dscheck.histories.errors import advise_draft_instead, shorten_input
+from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import MICRO_KINDS, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, SET
 from dscheck.specifications.catalogue import ALIASES, DETECTION_ORDER, SPECIFICATIONS, by_name, canonical
@@ -103,14 +103,13 @@ def _detect_name(history: History) -> str:
         return _disambiguate(history, name, used)
     if is_versioned_kv(history, used):
         return "versioned-kv"
-    draft = f". {advise_draft_instead()}" if history.format in ("csv", "json") else ""
     warnings = "".join(f". Note: {shorten_input(text)}" for text in list_other_warnings(history))
     found = (", ".join(sorted(used)) or "none") + (f"; the format declares {hint!r}" if hint else "")
     raise DscheckError(
         f"{history.name} has the functions {shorten_input(found)}: no data type is "
         f"recognised{warnings}. Rename the functions with {format_option('functions', 'OLD=NEW,...')}, "
         f"or name the data type with {format_option('model')}. It can be your own class, as in "
-        f"./mine.py:Mine, or one of {', '.join(SPECIFICATIONS)}" + draft
+        f"./mine.py:Mine, or one of {', '.join(SPECIFICATIONS)}"
     )
 
 

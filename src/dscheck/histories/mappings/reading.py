@@ -21,6 +21,9 @@ import numpy.typing as npt
 from dscheck.common.account import Account, Guess, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
+from dscheck.common.lexicon.commands import CREATING_COMMANDS
+from dscheck.common.lexicon.outcomes import APPLIED_REPLIES, REFUSED_REPLIES
+from dscheck.common.lexicon.words import normalise_name
 from dscheck.common.mappings import (
     Invoke,
     MappingOptions,
@@ -51,6 +54,7 @@ from dscheck.histories.sources.locations import (
 from dscheck.histories.sources.records import ReadOptions, RecordReader
 from dscheck.histories.unused_columns import with_unused_columns
 from dscheck.histories.validation import validate
+from dscheck.histories.vocabulary import current_vocabulary, has_own_functions
 from dscheck.specifications.catalogue import SPECIFICATIONS
 
 Sources = Mapping[Path, Path | Sequence[Any]]
@@ -308,6 +312,10 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         units = dict.fromkeys(_TIME_ROLES, "ns")
     columns = run.items.pop_columns()
     _check_columns(columns, lines)
+    datatype = options.hints.get("datatype")
+    is_built_in = datatype == "versioned-kv" or (datatype is None and has_own_functions.get() is False)
+    if is_built_in and _expand_creating_writes(columns):
+        datatype = "versioned-kv"
     if timedelta in columns.get("duration", Column.of(())).types:
         columns["duration"] = columns["duration"].recode(_format_timedelta)
     if "transaction" in columns:
@@ -318,7 +326,6 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     known_units = {role: unit for role, unit in units.items() if unit and role in columns}
     try:
         with use_formatter(partial(_format_option, current_formatter())):
-            datatype = options.hints.get("datatype")
             history = read_exact_table(name, FORMAT, columns, lines, known_units, datatype)
     except HistoryError as error:
         for question in (error, *getattr(error, "questions", ())):
@@ -326,7 +333,31 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
         raise
     if not is_timed:
         history = _without_times(history)
-    return replace(history, hints={**history.hints, **options.hints}), item_lines
+    hints = {**history.hints, **options.hints, **({"datatype": datatype} if datatype else {})}
+    return replace(history, hints=hints), item_lines
+
+
+def _expand_creating_writes(columns: dict[str, Column]) -> bool:
+    """Turn each `setnx(v)` into `put({"value": v, "if_absent": True})`. Return whether there was one."""
+    renamed = current_vocabulary().functions
+
+    def is_creating(name: Any) -> bool:
+        return normalise_name(renamed.get(str(name).lower(), str(name))) in CREATING_COMMANDS
+
+    role = "argument" if "argument" in columns else "value"
+    if role not in columns or not any(map(is_creating, columns["function"].distinct)):
+        return False
+    replies = dict.fromkeys(APPLIED_REPLIES, True) | dict.fromkeys(REFUSED_REPLIES, False)
+    changes: dict[str, Callable[[Any], Any]] = {
+        "function": lambda _: "put",
+        role: lambda cell: {**(cell if isinstance(cell, dict) else {"value": cell}), "if_absent": True},
+        "result": lambda cell: replies.get(cell, cell) if isinstance(cell, int | str) else cell,
+    }
+    rows = columns["function"].map(is_creating, np.bool_)
+    for name in changes.keys() & columns.keys():
+        cells = zip(columns[name], rows, strict=True)
+        columns[name] = Column.of([changes[name](cell) if is_one else cell for cell, is_one in cells])
+    return True
 
 
 def _format_option(outer: OptionFormatter, name: str, value: str) -> str:

@@ -52,7 +52,11 @@ from dscheck.histories.formats.columns.rows.pipelining import (
     split_processes,
 )
 from dscheck.histories.formats.columns.rows.transactions import read_transaction_rows
-from dscheck.histories.formats.columns.status.refusals import mark_conditions, with_conditions
+from dscheck.histories.formats.columns.status.refusals import (
+    correct_guesses,
+    mark_conditions,
+    with_conditions,
+)
 from dscheck.histories.formats.columns.status.resolution import OutcomeResolver, Reading
 from dscheck.histories.formats.columns.table import Table
 from dscheck.histories.history import NOT_VERSIONED, Alternative, History, change_versioned
@@ -134,7 +138,7 @@ def _read_cells(table: Table, dropped: int, schema: Schema, cells: Cells) -> His
         lines, ignored = cells.lines[operations.owners], _list_declined(table)
         history = with_unused_columns(history, columns, lines, ignored=ignored, named=table.named)
     left_out = [*_report_dropped_rows(table, dropped), *_iter_omissions(schema, operations, history)]
-    return with_account(history, guesses=schema.guesses, left_out=left_out)
+    return with_account(history, guesses=correct_guesses(schema.guesses, cells.evidence), left_out=left_out)
 
 
 def read_exact_table(

@@ -7,6 +7,7 @@ from collections import Counter
 from typing import Any, Final
 
 from dscheck.common.lexicon.commands import (
+    CREATING_ENDINGS,
     EXISTENCE_METHODS,
     FUNCTION_BY_VERB,
     TRANSACTION_VERBS,
@@ -21,20 +22,28 @@ from dscheck.histories.mappings.draft.events import (
     use_events,
 )
 from dscheck.histories.mappings.draft.guesses import Guesses
-from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field
+from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field, determines
 from dscheck.histories.mappings.draft.stores import name_commands
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.histories.vocabulary import current_vocabulary
+from dscheck.specifications.catalogue import DETECTION_ORDER
 from dscheck.specifications.functions import ArgumentKind, Effect, Function
 from dscheck.specifications.meanings import (
     declared_functions,
     fit_one_type,
+    match_functions,
     meanings,
     possible_meanings,
 )
 
 _MAX_FUNCTION_FIELDS: Final = 3
 """The most candidates for the function with which events are looked for."""
+_ARGUMENT_FORMS: Final = {
+    ArgumentKind.VALUE: "value",
+    ArgumentKind.AMOUNT: "amount",
+    ArgumentKind.OLD_AND_NEW: "(old value, new value)",
+    ArgumentKind.TRANSFER: '{"from": ..., "to": ..., "amount": ...}',
+}
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -43,6 +52,7 @@ def guess_calls(guesses: Guesses) -> None:
     steps = guesses.assign("micro", _score_steps)
     function = None if steps else guesses.assign("function", _score_function)
     if function is not None:
+        guesses.roles["function"] = function = _find_whole_phrase(function, guesses)
         _find_calls(guesses, function)
     elif steps is not None:
         guesses.calls = [row for row in rows if steps.texts[row]]
@@ -53,6 +63,14 @@ def guess_calls(guesses: Guesses) -> None:
     if not guess_events(guesses) and not (function and _guess_unnamed_events(guesses)):
         ask_about_unpaired(guesses)
     guesses.assign("transaction", lambda field: _score_transaction(field, guesses))
+
+
+def _find_whole_phrase(word: Field, guesses: Guesses) -> Field:
+    """Return the field of `INSERT IF NOT EXISTS` for its first word, if the others only qualify that."""
+    for field in guesses.sample.fields:
+        if word.path == (*field.path, 0) and field.is_text and determines(word.texts, field.texts):
+            return field if any(_score_function(field)) else word
+    return word
 
 
 def _find_calls(guesses: Guesses, function: Field) -> None:
@@ -121,7 +139,9 @@ def _split_function(text: str) -> tuple[str, list[str]]:
 def _score_function(field: Field) -> tuple[float, ...]:
     """Prefer the field with the most distinct functions, and then the one that is filled most often."""
     counts = Counter(filter(None, field.texts))
-    if not counts or len(counts) > MAX_WORDS or field.role in ("key", "value", "error", "process"):
+    # in lines such as `> get k` and `< v1`, the replies are in the place of the function
+    words = [text for text in counts if field.words or not re.search(r"\d", text)]
+    if not counts or len(words) > MAX_WORDS or field.role in ("key", "value", "error", "process"):
         return ()
     if dict in map(type, field.cells):
         return ()
@@ -148,6 +168,10 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
     if "HEAD" in texts and EXISTENCE_METHODS.keys() >= set(texts):
         names, guesses.has_only_existence = {text: EXISTENCE_METHODS[text] for text in texts}, True
         guesses.questions.append("Are the objects that exist the elements of a set? The log has no GET.")
+    if names and len(match_functions(names.values(), "set")) == len(names) and "read" not in names.values():
+        for text in (text for text in texts if text not in names and _returns_lists(text, field, guesses)):
+            names[text] = "read"
+            guesses.unanswered.append(f"Does {text[:60]!r} return all elements? If not, change FUNCTIONS.")
     known = [row for row, text in enumerate(field.texts) if text in names]
     usual = [one for one in guesses.sample.fields if one.share_filled(known) == 1 and not one.overlaps(field)]
     for text in texts:
@@ -164,6 +188,31 @@ def _name_functions(guesses: Guesses, field: Field) -> None:
         )
     guesses.function_names = names
     guesses.meanings = meanings(names.values(), guesses.datatype)
+    guesses.choices = _list_choices(names, guesses.datatype)
+
+
+def _returns_lists(text: str, function: Field, guesses: Guesses) -> bool:
+    """Return whether some field is a list in most records with this text, and in no others."""
+    rows = {row for row, other in enumerate(function.texts) if other == text}
+    for field in guesses.sample.fields:
+        lists = {row for row, cell in enumerate(field.cells) if isinstance(parse_value(cell), list | tuple)}
+        if lists <= rows and 2 * len(lists) > len(rows):
+            return True
+    return False
+
+
+def _list_choices(names: dict[str, str], datatype: str | None) -> dict[str, str]:
+    """For each text that the likeliest data type lacks, return a comment with that type's functions."""
+    datatype = datatype or max(DETECTION_ORDER, key=lambda one: len(match_functions(names.values(), one)))
+    matched = match_functions(names.values(), datatype)
+    forms = [
+        f"{one.name}({_ARGUMENT_FORMS.get(one.argument, '')}){' -> result' if one.needs_result else ''}"
+        for one in declared_functions(datatype).values()
+    ]
+    if "get" in match_functions(["get"], datatype) and any(one.overwrites for one in matched.values()):
+        forms.append("put_if_absent(value) -> True or False")
+    comment = f"A {datatype} has: {', '.join(forms)}. Give the argument and the result below."
+    return {text: comment for text, name in names.items() if matched and name not in matched}
 
 
 def _is_no_access(function: Function) -> bool:
@@ -200,7 +249,7 @@ def check_variants(guesses: Guesses) -> None:
             continue
         rows = [row for row in guesses.calls if field.texts[row] == text]
         is_explained = any(one.share_filled(rows) == 1 for one in conditions) or (
-            text in commands and normalise_name(text).endswith(commands[text])
+            text in commands and normalise_name(text).endswith((commands[text], *CREATING_ENDINGS))
         )
         others = {word for other in texts if other != text for word in split_name(other)}
         is_explained |= split_name(text[-80:])[-1:] == ["range"]

@@ -16,7 +16,7 @@ from dscheck.histories.mappings.draft.later import check_later_records
 from dscheck.histories.mappings.draft.outcomes import explain_outcome, guess_outcome
 from dscheck.histories.mappings.draft.queues import check_queue_order, check_stack_order, guess_queue
 from dscheck.histories.mappings.draft.records import check_other_records, check_repeated_calls
-from dscheck.histories.mappings.draft.replies import guess_counts, guess_flags
+from dscheck.histories.mappings.draft.replies import guess_counts, guess_flags, guess_token
 from dscheck.histories.mappings.draft.results import check_results, has_failed
 from dscheck.histories.mappings.draft.sample import Field, determines, take_sample
 from dscheck.histories.mappings.draft.stores import explain_store, find_store
@@ -75,6 +75,7 @@ def _make_guesses(guesses: Guesses) -> Guesses:
     guess_flags(guesses)
     guess_counts(guesses)
     check_results(guesses)
+    guess_token(guesses)
     check_other_records(guesses)
     check_repeated_calls(guesses)
     explain_store(guesses)

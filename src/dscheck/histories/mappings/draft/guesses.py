@@ -92,6 +92,8 @@ class Guesses:
     """The fields of the function, the event, and the keywords of `Op`, `Invoke` and `Return`."""
     function_names: dict[str, str] = field(default_factory=dict)
     """The function that each text of the function's field stands for."""
+    choices: dict[str, str] = field(default_factory=dict)
+    """For each text whose function does not fit the others, a comment on what it may be."""
     meanings: dict[str, Function] = field(default_factory=dict)
     call_words: list[str] = field(default_factory=list)
     """The texts of the event's field that mark an invocation."""
@@ -108,10 +110,12 @@ class Guesses:
     arguments: dict[str, Source] = field(default_factory=dict)
     """The source of each function's argument."""
     results: dict[str, Field] = field(default_factory=dict)
-    flags: dict[str, bool] = field(default_factory=dict)
-    """The meanings of the results that say yes or no in other words than true and false."""
+    flags: dict[str, bool | None] = field(default_factory=dict)
+    """The meanings of the results that say yes or no in other words than true and false; None if unknown."""
     flag_functions: list[str] = field(default_factory=list)
     """The functions with such results."""
+    token: tuple[str, Field] | None = None
+    """The function that acquires a lock, and the field of its fencing token."""
     has_lost_returns: bool = False
     """Whether a client may make its next call without a record of a return."""
     condition: Condition | None = None

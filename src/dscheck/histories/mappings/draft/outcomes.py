@@ -260,6 +260,10 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     if words.keys() <= _LEVELS:
         return ()
     says_ok = "ok" in words and len(words) <= _MAX_UNNAMED_WORDS and not field.is_reply
+    # as with STORED and NOT_FOUND, among other words of the system's own
+    kinds = {statuses[word] for word in words.keys() - FLAG_CELLS.keys()} - {None}
+    has_both = Status.OK in kinds and len(kinds) > 1 and not re.search(r"\d", "".join(words))
+    says_ok |= has_both and "ok" not in words and len(words) <= 2 * _MAX_UNNAMED_WORDS
     is_likely = (is_named or says_ok) and field.share_filled(rows) > 0.5
     return (is_known, is_named, says_ok, len(words)) if is_known or is_likely else ()
 

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import Final
 
 from dscheck.common.lexicon.cells import ALL_BOOLEANS, FLAG_CELLS
+from dscheck.common.lexicon.commands import COUNTING_COMMANDS
 from dscheck.common.lexicon.outcomes import OK_STATUSES, SUCCESS_WORDS
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.mappings.draft.guesses import Guesses
@@ -31,17 +32,36 @@ def guess_flags(guesses: Guesses) -> None:
             continue
         ends = (end for other, _, end in guesses.iter_operations() if other == name)
         words = dict.fromkeys(filter(None, field.at(end for end in ends if not has_failed(guesses, end))))
-        if len(words) > _MAX_FLAG_WORDS or all(word in ALL_BOOLEANS or word.isdigit() for word in words):
+        if function.result is ResultKind.CHANGED and words.keys() == {"0", "1"} and guesses.fit("set"):
+            texts = (text.lower() for text, other in guesses.function_names.items() if other == name)
+            question = f"Does {name} return 1 exactly if it changed the set? See RESULTS."
+            guesses.add_question(question, is_evident=COUNTING_COMMANDS.issuperset(texts))
+        elif len(words) > _MAX_FLAG_WORDS or all(word in ALL_BOOLEANS or word.isdigit() for word in words):
             continue
         guesses.flag_functions.append(name)
         for word in words:
-            is_success = word.lower() in OK_STATUSES | SUCCESS_WORDS
-            guesses.flags[word] = FLAG_CELLS.get(word.lower(), is_success or len(words) == 1)
+            is_success = word.lower() in OK_STATUSES | SUCCESS_WORDS | {"granted"}
+            guesses.flags[word] = FLAG_CELLS.get(word.lower(), is_success or len(words) == 1 or None)
             if not (is_success or word.lower() in FLAG_CELLS):
                 unclear.append(word)
     if unclear:
         listed = shorten_input(", ".join(map(repr, dict.fromkeys(unclear))))
         guesses.unanswered.append(f"What does the result {listed} mean? See RESULTS.")
+
+
+def guess_token(guesses: Guesses) -> None:
+    """Find the fencing token of a lock: a number that only the acquisitions return."""
+    names = [name for name, one in guesses.meanings.items() if one.name == "acquire"]
+    if len(names) != 1 or not guesses.fit("lock"):
+        return
+    ends = [end for name, _, end in guesses.iter_operations() if name in names]
+    for field in guesses.list_free():
+        texts, is_named = set(field.at(ends)) - {""}, bool(field.words & {"fence", "fencing"})
+        if (is_named or "token" in field.words) and len(texts) > 1 and all(map(str.isdigit, texts)):
+            guesses.token = names[0], field
+            question = f"Is {field.name} a fencing token, which must rise? If not, remove it from the result."
+            guesses.add_question(question, is_evident=is_named)
+            return
 
 
 def guess_counts(guesses: Guesses) -> None:

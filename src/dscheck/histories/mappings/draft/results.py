@@ -40,7 +40,7 @@ def check_results(guesses: Guesses) -> None:
             results.update(_read_cell(guesses.results.get(name), end, as_items=guesses.fit("set")))
     if is_counter:
         _check_amounts(guesses, arguments, results - {"0"})
-    elif arguments:
+    elif arguments and not (guesses.fit("kv") and "append" in guesses.meanings):  # which joins its texts
         _check_forms(guesses, arguments, results)
     _check_lists(guesses)
     _check_unread_replies(guesses)

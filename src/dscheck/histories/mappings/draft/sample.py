@@ -27,6 +27,7 @@ MAX_WORDS: Final = 40
 URL: Final = re.compile(r"/|\b\w++://")
 """The start of a URL or a path."""
 _NUMBER_WITH_COMMA: Final = re.compile(r"[0-9]++(?:,([0-9]++))?+")
+_VALUE_NAMES: Final = [{name} for name in ROLE_HEADERS["value"]]
 _MAX_RECORDS: Final = 2_000
 _MAX_NAMES: Final = 80
 """The most fields that are taken from one object or text."""
@@ -60,8 +61,8 @@ class Field:
 
     @property
     def is_reply(self) -> bool:
-        """Whether it is the word after an arrow, or after `returned`."""
-        return self.path[-1] in RESULT_MARKS
+        """Whether it is named `reply`, or is the word after an arrow or after `returned`."""
+        return self.path[-1] in RESULT_MARKS or self.words == {"reply"}
 
     @cached_property
     def role(self) -> str | None:
@@ -224,6 +225,11 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
         parts = list(map(_split, field.cells)) if len(path) < _MAX_DEPTH else []
         if parts and all(cell is None or _is_one_object(cell) for cell in field.cells):
             parts = list(map(split_fields, field.cells))
+        elif field.words in _VALUE_NAMES and field.is_text and all(map(_are_words, parts)):
+            parts = []  # a value may have spaces
+        elif any(0 in part for part in parts):  # the code of the draft finds a single word at 0 too
+            cells = zip(parts, field.cells, strict=True)
+            parts = [part or (split_fields(cell) if isinstance(cell, str) else {}) for part, cell in cells]
         if field.path == ("text",) and len(names) > 1:  # logfmt, whose pairs are fields already
             parts = [{at: word for at, word in part.items() if at not in names} for part in parts]
         field = _join_instant(field, parts) or field
@@ -231,6 +237,10 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
         yield field
         if field.is_group:
             yield from _iter_fields(parts, field.path)
+
+
+def _are_words(parts: dict[Any, Any]) -> bool:
+    return all(isinstance(name, int) for name in parts)
 
 
 def _is_wrapped_value(field: Field, parts: Sequence[dict[Any, Any]]) -> bool:

@@ -10,7 +10,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from dscheck.common.lexicon.cells import FLAG_CELLS
-from dscheck.common.lexicon.commands import CREATING_COMMANDS, EXPIRING_COMMANDS, STORE_FUNCTIONS
+from dscheck.common.lexicon.commands import (
+    CREATING_COMMANDS,
+    CREATING_ENDINGS,
+    CREATING_VERBS,
+    EXPIRING_COMMANDS,
+    STORE_FUNCTIONS,
+)
 from dscheck.common.lexicon.headers import MEASURE_WORDS
 from dscheck.common.lexicon.roles import STORE_ROLE_BY_HEADER
 from dscheck.common.lexicon.times import TTL_UNITS
@@ -88,6 +94,7 @@ def find_store(plain: Guesses) -> Store | None:
         if (command := _find_command(text, plain.function_names.get(text, "")))
     }
     commands |= {text: "get" for text in commands if plain.function_names.get(text) == "get"}
+    commands |= _find_conditional_writes(plain, function, commands)
     functions = {STORE_FUNCTIONS[command] for command in commands.values()} - {"watch"}
     is_named = plain.datatype == "versioned-kv"
     if not is_named and (plain.datatype or "put" not in functions):
@@ -110,6 +117,24 @@ def find_store(plain: Guesses) -> Store | None:
     )
     is_store = is_named or has_roles or has_commands or not fields.keys().isdisjoint(("version", "ttl"))
     return Store(commands, fields) if is_store else None
+
+
+def _find_conditional_writes(plain: Guesses, function: Field, commands: dict[str, str]) -> dict[str, str]:
+    """Return the commands of the texts that their names or their fields show to be conditional writes."""
+    named = _name_fields((one for one in plain.sample.fields if one.words), has_listings=False)
+    has_plain_write = any(STORE_FUNCTIONS[command] == "put" for command in commands.values())
+    found = {}
+    for text in dict.fromkeys(filter(None, function.texts)):
+        name, rows = normalise_name(text), [row for row, other in enumerate(function.texts) if other == text]
+        if name.endswith(CREATING_ENDINGS) and text.lower() not in current_vocabulary().functions:
+            found[text] = "putifabsent"
+        elif text in commands or not has_plain_write:
+            continue
+        elif any(role in named and named[role].share_filled(rows) == 1 for role in ("if_match", "if_value")):
+            found[text] = "cas"
+        elif name in CREATING_VERBS:
+            found[text] = "putifabsent"
+    return found
 
 
 def _find_command(text: str, name: str) -> str:
@@ -376,7 +401,10 @@ class _Explanation:
         functions = [name for name in _ALL if name != "get" and guesses.arguments.get(name) is not result]
         replies = {result.texts[end] for name, _, end in self._operations if name in functions}
         if replies - {""} and (len(replies) > 1 or self._list_refusable()):
-            question = f"What does {result.name} mean for functions other than get?"
+            question = (
+                f"What does {result.name} mean for functions other than get? Set result['succeeded'] to True "
+                "or False for a conditional write, and result['count'] to 1 or 0 for a delete."
+            )
             self._add(result, _ROLES["succeeded"].functions, "", question)
 
     def _explain_commands(self) -> None:
@@ -384,7 +412,11 @@ class _Explanation:
         guesses, store = self._guesses, self._store
         store.creating = [text for text, command in store.commands.items() if command in CREATING_COMMANDS]
         ttl, conditional = self._fields.get("ttl"), set(self._list_refusable())
-        questions = []
+        questions = [
+            f"Does {text[:60]!r} write only if the key is absent? If not, remove argument['if_absent']."
+            for text in store.creating
+            if normalise_name(text) in CREATING_VERBS
+        ]
         for name, call, end in self._operations:
             command = self._commands[call]
             if STORE_FUNCTIONS[command] == "cas" and end not in conditional:

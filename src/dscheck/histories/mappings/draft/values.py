@@ -117,10 +117,10 @@ def _guess_element(guesses: Guesses) -> None:
 def _guess_arguments_and_results(operations: _Operations) -> None:
     guesses = operations.guesses
     written, read = _find_value_fields(operations)
-    if read is None and written is not None and not written.share_filled(operations.reads):
+    is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
+    if read is None and written is not None and not written.share_filled(operations.reads) and not is_counter:
         named = next((field for field in guesses.list_free() if field.role == "result"), None)
         read = written if written.role != "argument" else named  # no read has found anything
-    is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
     is_named = written and (written.role or written.words & (VALUE_WORDS | AMOUNT_WORDS))
     if written and read and not is_named and not is_counter:
         values = collect_values(written, operations.writes)

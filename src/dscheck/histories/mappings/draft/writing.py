@@ -134,6 +134,8 @@ class _Writer:
     def _iter_definitions(self) -> Iterator[str]:
         yield "FUNCTIONS = {"
         for text, name in self._guesses.function_names.items():
+            if text in self._guesses.choices:
+                yield from _comment(self._guesses.choices[text], "    # ", "    # ")
             yield f"    {_quote(text)}: {_quote(name)},"
         yield from ("}", "")
         if rows := self._guesses.skipped:
@@ -156,7 +158,8 @@ class _Writer:
         if flags := self._guesses.flags:
             yield "# Whether a call with this result succeeded, found its element, or changed something."
             yield "RESULTS = {"
-            yield from (f"    {_quote(text)}: {meant}," for text, meant in flags.items())
+            for text, meant in flags.items():
+                yield f"    {_quote(text)}: " + ("...,  # True or False?" if meant is None else f"{meant},")
             yield from ("}", "")
         if reply := self._guesses.reply:
             yield from (f"FAILURES = {_quote_all(reply.failures)}", "")
@@ -272,7 +275,7 @@ class _Writer:
         assignment = f"status = {self._write_access(self._roles['outcome'])}"
         self._assignments.append(assignment)
         is_blank = f"status in {_quote_all(self._roles['outcome'].blanks)}"
-        outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), False)'
+        outcome = f'outcome=OUTCOMES.get("" if {is_blank} else str(status), {self._write_new_status()})'
         if self._roles.get("error") is self._roles["outcome"]:  # a new message may be a timeout
             return [outcome, f"error=None if {is_blank} or str(status) in OUTCOMES else status"]
         if self._guesses.store:  # as an error, a word such as BadVersion may be a refusal
@@ -282,6 +285,14 @@ class _Writer:
                 f'error=status if OUTCOMES.get(str(status), "failure") == "failure" else {error}',
             ]
         return [outcome, *self._list_keywords(["error"])]
+
+    def _write_new_status(self) -> str:
+        """Return the code for a status that OUTCOMES lacks. A new word may mean success, so it is refused."""
+        outcomes = self._guesses.outcomes
+        if self._roles.get("error") is self._roles["outcome"] or outcomes.get("0") == "ok":
+            return "False"
+        is_http = all(len(text) == 3 and text.isdigit() for text in outcomes if text)
+        return "status" if is_http else 'f"{status} (not in OUTCOMES)"'
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()
@@ -352,6 +363,11 @@ class _Writer:
         if names := self._guesses.flag_functions:
             yield f"if function in {_quote_all(names)}:"
             yield "    result = RESULTS.get(str(result), result)"
+        if self._guesses.token:
+            name, token = self._guesses.token
+            is_given = f"{self._write_access(token)} not in {_quote_all(token.blanks)}"
+            yield f"if function == {_quote(name)} and result not in (False, 0) and {is_given}:"
+            yield f"    result = {self._write_value(token)}"
         if self._guesses.has_only_existence:
             yield 'if function == "contains":'
             yield "    result = True  # unless the outcome is that nothing was found"

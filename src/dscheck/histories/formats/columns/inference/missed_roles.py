@@ -66,13 +66,20 @@ def check_needed_roles(table: Table, kind: RowKind) -> None:
         others = [role for role in ("process", "key") if not table.has(role) and role not in table.named]
         if not table.headers("argument", "result", "value"):
             others.append("value")
-        fix = "name it: {columns=function=...}"
+        likely = (one.header for one in table.all_fields if _has_only_functions(one))
+        fix = f"name it: {{columns=function={next(likely, '...')}}}"
         if others:
             fix += f", and likewise the {join_with_and(others)}, unless there is none"
         raise HistoryError(f"no column is the function; {columns}", fix=fix)
     if len(table.calls.names.distinct) > _MAX_FUNCTIONS:
         problem = f"the function column has more than {_MAX_FUNCTIONS:,} distinct values"
         raise HistoryError(problem, fix=COLUMNS_FIX)
+
+
+def _has_only_functions(column: Field) -> bool:
+    return (
+        not column.is_varied and len(column.vocabulary) > 1 and all(map(possible_meanings, column.vocabulary))
+    )
 
 
 def iter_function_questions(table: Table) -> Iterator[HistoryError]:

@@ -7,11 +7,12 @@ a timeout, so the history must pass with both meanings.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 import numpy as np
 
+from dscheck.common.account import Guess
 from dscheck.common.lexicon.errors import LIKELY_REFUSAL, REFUSAL, TURNED_AWAY_TEXT
 from dscheck.common.lexicon.outcomes import TURNED_AWAY_STATUSES
 from dscheck.histories.formats.columns.cells import is_error
@@ -113,3 +114,14 @@ def _has_condition(argument: Any) -> bool:
         or argument.get("if_version") is not None
         or "if_value" in argument
     )
+
+
+def correct_guesses(guesses: Iterable[Guess], evidence: Column) -> list[Guess]:
+    """Show a status such as 412 as a refusal, if it was checked as one."""
+    has_refusals = any(one.is_conditional and one.status is Status.REFUSED for one in evidence.distinct)
+    return [
+        Guess(one.name, Status.REFUSED.value)
+        if has_refusals and one.value == Status.REJECTED.value and re.search(REFUSAL, one.name)
+        else one
+        for one in guesses
+    ]
