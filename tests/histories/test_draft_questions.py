@@ -6,6 +6,7 @@ import re
 import pytest
 
 from dscheck import verify
+from dscheck.common.errors import DscheckError
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.mappings.draft.drafting import draft_mapping
 from dscheck.histories.sources.records import ReadOptions
@@ -352,3 +353,60 @@ def test_replies_to_writes_that_vary_in_the_field_of_the_results_are_a_question(
 def test_a_conditional_write_without_any_reply_is_a_question(tmp_path):
     calls = [*list_calls(), {"client": 0, "op": "put", "key": "a", "value": "v9", "mode": "NX"}]
     assert asks(check(tmp_path, timed(calls)), "What shows that such a put was refused")
+
+
+def answer(folder, records, *edits):
+    """Verify the records with their draft, after these replacements and without its questions."""
+    check(folder, records)
+    code = re.sub(r"(?s)    unanswered=\[.*?\n    \],\n", "", (folder / "draft.py").read_text())
+    for old, new in edits:
+        assert old in code
+        code = code.replace(old, new)
+    (folder / "answered.py").write_text(code)
+    return verify(folder / "service.jsonl", mapping=folder / "answered.py")
+
+
+def test_a_status_of_one_word_is_listed_beside_one_of_several(tmp_path):
+    calls = [{**call, "status": "FINE"} for call in list_calls(is_stale=True)]
+    calls.append({"client": 0, "op": "get", "key": "a", "status": "SERVER_ERROR timeout"})
+    assert answer(tmp_path, timed(calls)).exit_code == 1
+
+
+def test_a_status_that_the_draft_has_not_seen_is_refused(tmp_path):
+    records = timed([{**call, "status": "FINE"} for call in list_calls(is_stale=True)])
+    with pytest.raises(HistoryError, match=r"(?i)cached .not.in.outcomes"):
+        check(tmp_path, records[:-1], [{**records[-1], "status": "CACHED"}])
+
+
+@pytest.mark.parametrize("command", ["add", "INSERT IF NOT EXISTS", "SETNX"])
+def test_a_write_that_needs_an_absent_key_is_drafted(tmp_path, command):
+    create = {"client": 0, "op": command, "key": "a", "value": "v9"}
+    for applied in (False, True):
+        assert answer(tmp_path, timed([*list_calls(), {**create, "applied": applied}])).exit_code == applied
+
+
+def test_a_value_with_spaces_is_not_split(tmp_path):
+    calls = [{**call, "value": f"x {call['value']} y"} for call in list_calls(is_stale=True)]
+    result = check(tmp_path, timed(calls))
+    assert result.exit_code == 1
+    assert result.history.operation(0).argument == "x v0 y"
+
+
+def test_an_unknown_function_that_returns_lists_reads_a_set(tmp_path):
+    calls = [{"client": 0, "op": "insert", "element": one} for one in (1, 2)]
+    assert answer(tmp_path, timed([*calls, {"client": 0, "op": "list", "elements": [2]}])).exit_code == 1
+
+
+def test_a_function_that_does_not_fit_gets_the_choices(tmp_path):
+    with pytest.raises(DscheckError, match="no data type"):
+        check(tmp_path, timed([*list_calls(), {"client": 0, "op": "swizzle", "key": "a", "value": "v9"}]))
+    assert re.search(r'(?s)has: .*\(value\).*\n    "swizzle"', (tmp_path / "draft.py").read_text())
+
+
+def test_a_fencing_token_is_the_result_of_its_acquisition(tmp_path):
+    calls = [
+        call
+        for token in (1, 3, 2)
+        for call in ({"client": 0, "op": "lock", "fencing_token": token}, {"client": 0, "op": "unlock"})
+    ]
+    assert answer(tmp_path, timed(calls)).exit_code == 1

@@ -314,7 +314,7 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     _check_columns(columns, lines)
     datatype = options.hints.get("datatype")
     is_built_in = datatype == "versioned-kv" or (datatype is None and has_own_functions.get() is False)
-    if is_built_in and _expand_creating_writes(columns):
+    if is_built_in and _expand_creating_writes(columns, lines):
         datatype = "versioned-kv"
     if timedelta in columns.get("duration", Column.of(())).types:
         columns["duration"] = columns["duration"].recode(_format_timedelta)
@@ -337,7 +337,7 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     return replace(history, hints=hints), item_lines
 
 
-def _expand_creating_writes(columns: dict[str, Column]) -> bool:
+def _expand_creating_writes(columns: dict[str, Column], lines: Sequence[int]) -> bool:
     """Turn each `setnx(v)` into `put({"value": v, "if_absent": True})`. Return whether there was one."""
     renamed = current_vocabulary().functions
 
@@ -354,6 +354,9 @@ def _expand_creating_writes(columns: dict[str, Column]) -> bool:
         "result": lambda cell: replies.get(cell, cell) if isinstance(cell, int | str) else cell,
     }
     rows = columns["function"].map(is_creating, np.bool_)
+    for cell, line, is_one in zip(columns[role], lines, rows, strict=True):
+        if is_one and (cell is MISSING or (isinstance(cell, dict) and "value" not in cell)):
+            raise HistoryError("a write if absent has no value", line=line, fix="give it as the argument")
     for name in changes.keys() & columns.keys():
         cells = zip(columns[name], rows, strict=True)
         columns[name] = Column.of([changes[name](cell) if is_one else cell for cell, is_one in cells])

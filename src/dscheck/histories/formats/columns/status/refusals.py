@@ -121,7 +121,7 @@ def correct_guesses(guesses: Iterable[Guess], evidence: Column) -> list[Guess]:
     has_refusals = any(one.is_conditional and one.status is Status.REFUSED for one in evidence.distinct)
     return [
         Guess(one.name, Status.REFUSED.value)
-        if has_refusals and one.value == Status.REJECTED.value and re.search(REFUSAL, one.name)
+        if has_refusals and one.value == Status.REJECTED.value and re.search(REFUSAL, one.name.split()[-1])
         else one
         for one in guesses
     ]

@@ -1,0 +1,51 @@
+"""A log whose outcomes, results or conditions may have been misread gets no verdict."""
+
+import pytest
+from click.testing import CliRunner
+
+from dscheck import Op, verify
+from dscheck.cli.commands.verify import verify as command
+
+
+def check(*calls, **options):
+    """Verify calls that follow each other, each given as (function, argument, result, outcome)."""
+
+    def translate(record):
+        at = record["at"]
+        function, argument, result, outcome = (*calls[at], "ok")[:4]
+        return Op(function, argument, result, key="k", outcome=outcome, invoked=2 * at, returned=2 * at + 1)
+
+    return verify([{"at": at} for at in range(len(calls))], mapping=translate, **options)
+
+
+def test_a_log_does_not_hold_if_all_its_reads_are_unknown():
+    writes = [("put", {"value": value, "if_absent": True}, value == "a") for value in "ab"]
+    reads = [("get", None, None, "unknown")] * 5
+    assert check(*writes, model="versioned-kv").exit_code == 0
+    assert "may have been misread" in check(*writes, *reads, model="versioned-kv").sentence()
+
+
+@pytest.mark.parametrize(("last", "exit_code"), [(0, 0), (1, 3)])
+def test_the_results_0_and_1_of_a_set_must_hold_as_changes(last, exit_code):
+    calls = [("add", "a", 1), ("remove", "a", 1), ("add", "b", 1), ("add", "b", 0), ("add", "a", 1)]
+    assert (
+        check(*calls, ("add", "a", last), ("remove", "a", 1), ("contains", "a", False)).exit_code == exit_code
+    )
+
+
+@pytest.mark.parametrize(("first", "exit_code"), [(0, 3), ("v", 1)])
+def test_a_cas_that_never_expects_a_written_value_was_misread(first, exit_code):
+    swaps = [("cas", (old, f"v{old}"), True) for old in (first, 1, 2, 3, 4)]
+    assert check(("write", "v", None), *swaps, ("read", None, "v4")).exit_code == exit_code
+
+
+@pytest.mark.parametrize("name", ["setnx", "put_if_absent"])
+@pytest.mark.parametrize("reply", [0, 1])
+def test_a_mapping_may_name_a_write_that_needs_an_absent_key(name, reply):
+    assert check(("set", "a", None), (name, "b", reply), ("get", None, "ab"[reply])).exit_code == reply
+
+
+def test_an_undecided_table_ends_with_the_command_for_a_draft(tmp_path):
+    table = tmp_path / "log.csv"
+    table.write_text("client,op,value,status,start,end\na,write,1,timeout,1,2\nb,read,,timeout,3,4\n")
+    assert "--draft-mapping" in CliRunner().invoke(command, [str(table)]).output.splitlines()[-1]
