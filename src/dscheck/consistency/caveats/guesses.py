@@ -21,7 +21,7 @@ from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.alternatives import Change
 from dscheck.histories.capture.options import mark_affected
-from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
+from dscheck.histories.history import OK, SCAN, Alternative, select_rows
 from dscheck.histories.values import COMPOUND, NIL
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.versioned_kv import VersionedKeyValue
@@ -65,7 +65,7 @@ def _iter_count_readings(state: Interpretation) -> Iterator[Reading]:
     history, specification = state.history, state.decisions.specification
     if specification is None:
         return
-    results, rows = restore_echoes(state.source).result, np.zeros(len(history), np.bool_)
+    results, rows = restore_echoes(state.recorded).result, np.zeros(len(history), np.bool_)
     for name, kind in list_result_kinds(specification).items():
         if kind is ResultKind.CHANGED:
             dropped = history.calls(name) & (history.outcome == OK) & (history.result == NIL)
@@ -80,10 +80,11 @@ def _iter_count_readings(state: Interpretation) -> Iterator[Reading]:
     remedy = "record true and false for that, also in a mapping, or null if they only acknowledge the call"
     doubt = Omission("the results 0 and 1", int(rows.sum()), reason, remedy, may_hide_violation=True)
 
-    def change(source: History) -> History:
-        return replace(source, result=np.where(rows, flags, source.result))
+    def with_flags(other: Interpretation) -> list[Interpretation]:
+        result = np.where(rows & (other.history.outcome == OK), flags, other.history.result)
+        return [replace(other, history=replace(other.history, result=result))]
 
-    yield Reading(reason, remedy, partial(_change_input, change), (doubt,))
+    yield Reading(reason, remedy, with_flags, (doubt,))
 
 
 def _iter_type_readings(state: Interpretation, verdicts: Container[Verdict]) -> Iterator[Reading]:
