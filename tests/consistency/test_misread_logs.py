@@ -49,3 +49,8 @@ def test_an_undecided_table_ends_with_the_command_for_a_draft(tmp_path):
     table = tmp_path / "log.csv"
     table.write_text("client,op,value,status,start,end\na,write,1,timeout,1,2\nb,read,,timeout,3,4\n")
     assert "--draft-mapping" in CliRunner().invoke(command, [str(table)]).output.splitlines()[-1]
+
+
+@pytest.mark.parametrize(("read", "exit_code"), [("a", 3), ("b", 3), ("c", 1)])
+def test_a_write_that_returns_0_may_have_failed(read, exit_code):
+    assert check(("write", "a", 1), ("write", "b", 0), ("read", None, read)).exit_code == exit_code

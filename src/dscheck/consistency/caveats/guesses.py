@@ -43,8 +43,8 @@ def iter_readings(
         yield from _iter_type_readings(state, {result.verdict for result in results})
     if any(result.verdict is Verdict.HOLDS for result in results):  # these can only question a pass
         yield from iter_echo_readings(state)
-        yield from _iter_count_readings(state)
         yield from iter_version_readings(state, results)
+    yield from _iter_count_readings(state)
     if state.decisions.is_initial_unknown and has_beginning:
         yield MISSING_WRITES
     on_keys = [one for one in alternatives if one.change is None and one.keys != frozenset()]
@@ -61,30 +61,39 @@ def _change_input(change: Change, state: Interpretation) -> list[Interpretation]
 
 
 def _iter_count_readings(state: Interpretation) -> Iterator[Reading]:
-    """Yield the reading in which the unchecked results 1 and 0 say whether a call changed something."""
+    """Yield the reading in which an update's unchecked results 1 and 0 say whether it had an effect."""
     history, specification = state.history, state.decisions.specification
-    if specification is None:
+    if specification is None or get_data_type(state.decisions.datatype).has_relative_updates:
         return
-    results, rows = restore_echoes(state.recorded).result, np.zeros(len(history), np.bool_)
+    results = restore_echoes(state.recorded).result
+    changes, failures = np.zeros((2, len(history)), np.bool_)
+    is_unchecked = (history.outcome == OK) & (history.result == NIL) & (results >= 0) & (results < COMPOUND)
     for name, kind in list_result_kinds(specification).items():
+        rows = history.calls(name) & is_unchecked
+        arguments = history.argument[rows]
+        if np.unique(results[rows]).tolist() != [0, 1] or (results[rows] == arguments).all():
+            continue
         if kind is ResultKind.CHANGED:
-            dropped = history.calls(name) & (history.outcome == OK) & (history.result == NIL)
-            dropped &= (results >= 0) & (results < COMPOUND)  # the integers
-            is_echo = (results == history.argument)[dropped].all()
-            if not is_echo and np.unique(results[dropped]).tolist() == [0, 1]:
-                rows |= dropped
-    if not rows.any():
+            changes |= rows
+        elif kind is ResultKind.ACKNOWLEDGEMENT and not np.isin(arguments, (0, 1)).all():  # or old values
+            failures |= rows & (results == 0)
+    if not (changes | failures).any():
         return
-    flags = np.where(results == 1, history.values.code(True), history.values.code(False))
-    reason = "they are wrong if 1 means that the call changed something, and 0 that it did not"
-    remedy = "record true and false for that, also in a mapping, or null if they only acknowledge the call"
-    doubt = Omission("the results 0 and 1", int(rows.sum()), reason, remedy, may_hide_violation=True)
 
-    def with_flags(other: Interpretation) -> list[Interpretation]:
-        result = np.where(rows & (other.history.outcome == OK), flags, other.history.result)
-        return [replace(other, history=replace(other.history, result=result))]
+    def interpret(other: Interpretation) -> list[Interpretation]:
+        flags = np.where(results == 1, history.values.code(True), history.values.code(False))
+        result = np.where(changes & (other.history.outcome == OK), flags, other.history.result)
+        return [replace(other, history=replace(other.history, result=result)).without(failures)]
 
-    yield Reading(reason, remedy, with_flags, (doubt,))
+    what, reason = "the results 0 and 1", "0 may mean that the call had no effect"
+    remedy = (
+        'record true and false for a set, and else the outcome "fail" for 0, also in a mapping; or record '
+        "null if they only acknowledge the call"
+    )
+    doubt = Omission(what, int((changes | failures).sum()), reason, remedy, may_hide_violation=True)
+    yield Reading(reason, remedy, interpret, (doubt,))
+    if failures.any():
+        yield Reading(f"{what}, since {reason}", remedy, interpret)
 
 
 def _iter_type_readings(state: Interpretation, verdicts: Container[Verdict]) -> Iterator[Reading]:
