@@ -410,3 +410,9 @@ def test_a_fencing_token_is_the_result_of_its_acquisition(tmp_path):
         for call in ({"client": 0, "op": "lock", "fencing_token": token}, {"client": 0, "op": "unlock"})
     ]
     assert answer(tmp_path, timed(calls)).exit_code == 1
+
+
+def test_a_timeout_among_the_replies_0_and_1_does_not_make_them_outcomes(tmp_path):
+    replies = [("SADD", "a", "1"), ("SADD", "b", "TIMEOUT"), ("SISMEMBER", "a", "1"), ("SISMEMBER", "a", "0")]
+    calls = [{"client": 0, "op": op, "member": member, "reply": reply} for op, member, reply in replies]
+    assert answer(tmp_path, timed(calls)).exit_code == 1

@@ -255,6 +255,9 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)
     is_named = field.role == "outcome" or bool(field.words & COMMON_OUTCOME_WORDS)
     is_known = all(statuses.values()) and successes > len(rows) / 4 and not words.keys() <= FLAG_CELLS.keys()
+    replies = {word for word in words if statuses[word] is not Status.UNKNOWN}
+    if replies == {"0", "1"} and not is_named and (field.is_reply or field.role == "result"):
+        return ()  # results, with timeouts among them
     if is_known and all(map(str.isdigit, words)):  # a size may be 200 too
         is_known = is_named or sum(words[code] for code in ("200", "201", "204")) == successes
     if words.keys() <= _LEVELS:

@@ -19,6 +19,7 @@ from dscheck.common.lexicon.headers import (
     ONLY_IF_ABSENT,
     VALUE_WORDS,
 )
+from dscheck.histories.formats.columns.status.meanings import is_timeout_error
 from dscheck.histories.mappings.draft.guesses import Condition, Guesses, Source
 from dscheck.histories.mappings.draft.outcomes import is_unsuccessful
 from dscheck.histories.mappings.draft.sample import URL, Field, determines, split_list
@@ -333,6 +334,7 @@ def _guess_flag(operations: _Operations, name: str, function: Function) -> None:
     others = guesses.list_free() if function.result is ResultKind.BOOLEAN else []  # which it cannot lack
     for field in (*shared, *named, *own, *others):
         texts = {text.lower() for text in field.at(returns)} - {""}
+        texts = {text for text in texts if not is_timeout_error(text)}
         if texts and texts <= _FLAGS and field not in operands:
             guesses.results[name] = field
             if field.role != "result":
