@@ -54,3 +54,42 @@ def test_an_undecided_table_ends_with_the_command_for_a_draft(tmp_path):
 @pytest.mark.parametrize(("read", "exit_code"), [("a", 3), ("b", 3), ("c", 1)])
 def test_a_write_that_returns_0_may_have_failed(read, exit_code):
     assert check(("write", "a", 1), ("write", "b", 0), ("read", None, read)).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("write", "read"), [("push", "pop"), ("enqueue", "dequeue"), ("put", "get")])
+@pytest.mark.parametrize(("nothing", "count", "exit_code"), [("void", 1, 3), (-1, 2, 3), (-1, 1, 1)])
+def test_an_unwritten_result_may_mean_that_nothing_was_found(write, read, nothing, count, exit_code):
+    calls = [*[(read, None, nothing)] * count, (write, 1, None), (read, None, 1)]
+    assert check(*calls).exit_code == exit_code
+    assert check(*calls, outcomes=f"{nothing}=absent").exit_code == 0
+
+
+def test_a_violation_beside_a_placeholder_is_not_blamed_on_it():
+    result = check(("pop", None, "void"), ("push", 1, None), ("pop", None, 1), ("pop", None, 1))
+    assert result.exit_code == 1
+    assert "void" not in str(result)
+
+
+@pytest.mark.parametrize(("expected", "exit_code"), [((1, 2, 3, 4), 3), ((3, 6, 9, 6), 1)])
+def test_a_cas_may_expect_the_cells_of_an_unused_version(expected, exit_code):
+    calls = [("put", 3, None, 1), ("get", None, 3, 1)]
+    for gen, old in enumerate(expected, 2):
+        calls += [("cas", (old, 3 * gen), True, gen), ("get", None, 3 * gen, gen)]
+
+    def translate(record):
+        at = record["at"]
+        return Op(*calls[at][:3], key="k", invoked=2 * at, returned=2 * at + 1)
+
+    records = [{"at": at, "gen": call[3]} for at, call in enumerate(calls)]
+    assert verify(records, mapping=translate).exit_code == exit_code
+
+
+def test_a_cas_with_a_version_selects_the_versioned_store():
+    calls = [("put", "a", {"version": 1}), ("cas", {"value": "b", "if_version": 1}, True), ("get", None, "b")]
+    assert check(*calls).exit_code == 0
+
+
+def test_a_violated_table_ends_with_the_command_for_a_draft(tmp_path):
+    table = tmp_path / "log.csv"
+    table.write_text("client,op,value,start,end\na,write,1,1,2\nb,read,2,3,4\n")
+    assert "--draft-mapping" in CliRunner().invoke(command, [str(table)]).output.splitlines()[-1]

@@ -374,7 +374,7 @@ def test_a_status_of_one_word_is_listed_beside_one_of_several(tmp_path):
 
 def test_a_status_that_the_draft_has_not_seen_is_refused(tmp_path):
     records = timed([{**call, "status": "FINE"} for call in list_calls(is_stale=True)])
-    with pytest.raises(HistoryError, match=r"(?i)cached .not.in.outcomes"):
+    with pytest.raises(HistoryError, match="'cached' is not an outcome; add it to OUTCOMES"):
         check(tmp_path, records[:-1], [{**records[-1], "status": "CACHED"}])
 
 
@@ -416,3 +416,44 @@ def test_a_timeout_among_the_replies_0_and_1_does_not_make_them_outcomes(tmp_pat
     replies = [("SADD", "a", "1"), ("SADD", "b", "TIMEOUT"), ("SISMEMBER", "a", "1"), ("SISMEMBER", "a", "0")]
     calls = [{"client": 0, "op": op, "member": member, "reply": reply} for op, member, reply in replies]
     assert answer(tmp_path, timed(calls)).exit_code == 1
+
+
+def renamed(calls, **names):
+    return timed({**call, "op": names.get(call["op"], call["op"])} for call in calls)
+
+
+@pytest.mark.parametrize("is_stale", [False, True])
+def test_a_word_that_all_functions_share_is_not_their_meaning(tmp_path, is_stale):
+    records = renamed(list_calls(is_stale=is_stale), get="GetValue", put="SetValue")
+    assert check(tmp_path, records).exit_code == int(is_stale)
+
+
+def test_a_deletion_of_a_range_of_one_key_is_no_read(tmp_path):
+    calls = [*list_calls(), *({"client": 0, "op": op, "key": "a"} for op in ("DeleteRange", "get"))]
+    assert check(tmp_path, renamed(calls, get="Range")).exit_code == 0
+
+
+def test_a_name_with_two_meanings_is_a_question(tmp_path):
+    records = renamed(list_calls(), put="peek_push", get="pop")
+    assert asks(check(tmp_path, records), "two meanings")
+
+
+def test_a_read_that_never_has_a_value_beside_one_that_has_is_a_question(tmp_path):
+    calls = [*list_calls(), {"client": 0, "op": "load", "key": "a"}]
+    assert asks(check(tmp_path, timed(calls)), "never has a value")
+
+
+def test_a_doubt_about_an_unread_field_keeps_a_violation_undecided(tmp_path):
+    calls = [{**call, "stamp": f"s{call['value']}x"} for call in list_calls(is_stale=True, rounds=8)]
+    assert asks(
+        check(tmp_path, timed(calls)), 'unanswered question "A violation may be hidden in field stamp'
+    )
+
+
+def test_a_key_that_drops_a_varying_part_of_its_path_is_a_question(tmp_path):
+    calls = [
+        {"client": call["client"], "op": call["op"], "value": call["value"]}
+        | {"url": f"/kv/{'xy'[number // 8 % 2]}/{'abc'[number // 2 % 3]}"}
+        for number, call in enumerate(list_calls(rounds=12))
+    ]
+    assert asks(check(tmp_path, timed(calls)), "Calls that share it differ")

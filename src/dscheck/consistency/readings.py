@@ -20,6 +20,7 @@ from dscheck.common.verdict import Verdict
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult, undecided_if_violated
 from dscheck.histories.history import History
+from dscheck.histories.values import NIL
 
 Check = Callable[[Interpretation], Iterable[LevelResult]]
 """Checks another interpretation within the same budget. It gives no results once that is used up."""
@@ -103,7 +104,9 @@ def _confirm_violations(
                 continue
             other, repeated = remaining[result.level]
             # a reading that leaves operations out may explain the first witnesses
-            if _leaves_out_operations(other.recorded, state.recorded):
+            if _leaves_out_operations(other.recorded, state.recorded) or _replaces_witness(
+                other.recorded, state.recorded, result
+            ):
                 confirmed[result.level] = _choose_witnesses(result, repeated)
         standing = [result for result in standing if result.level in remaining]
     return [confirmed[result.level] for result in results]
@@ -122,6 +125,13 @@ def _leaves_out_operations(other: History, history: History) -> bool:
     return not (
         np.array_equal(other.outcome, history.outcome) and np.array_equal(other.process, history.process)
     )
+
+
+def _replaces_witness(other: History, history: History, result: LevelResult) -> bool:
+    """Return whether an anomaly consists only of results that are nil in the other history."""
+    is_nil = (other.result == NIL) & (history.result != NIL)
+    witnesses = (list(one.witness.operations) for one in result.anomalies)
+    return bool(is_nil.any()) and any(rows and is_nil[rows].all() for rows in witnesses)
 
 
 def _doubt_violation(result: LevelResult, group: Sequence[Reading], account: Account) -> LevelResult:

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial
 from itertools import product
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
 from dscheck.common.option_names import format_option
-from dscheck.histories.alternatives import with_alternative_on_keys
+from dscheck.histories.alternatives import Mask, with_alternative_on_keys, with_alternatives
 from dscheck.histories.errors import shorten_input
 from dscheck.histories.history import NEVER, OK, READ, WRITE, Alternative, History
 from dscheck.histories.values import NIL, Codes
+from dscheck.histories.vocabulary import current_vocabulary
 from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
 from dscheck.specifications.meanings import meanings
 
@@ -37,6 +40,7 @@ class _Accesses(NamedTuple):
 
 def with_misread_values(history: History) -> History:
     """Add an alternative if the values that nothing wrote are written ones in another form."""
+    history = _with_placeholders(history)
     if (accesses := _list_accesses(history)) is None:
         return history
     is_unwritten = ~np.isin(accesses.read, accesses.written)
@@ -69,6 +73,62 @@ def with_misread_values(history: History) -> History:
         return history
     keys = frozenset(accesses.keys[is_unwritten].tolist())
     return with_alternative_on_keys(history, Alternative(cause, _REMEDY, keys))
+
+
+def _with_placeholders(history: History) -> History:
+    """Add the reading in which a result such as `empty` or -1 means that nothing was found."""
+    is_ok = history.outcome == OK
+    if (micro := history.micro) is not None:
+        results, keys, written = micro.value, micro.key, micro.value[micro.kind == WRITE]
+        reads = [(micro.kind == READ) & is_ok[micro.owners()]] if micro.kinds <= {READ, WRITE} else []
+    else:
+        accesses = _list_accesses(history)
+        written = history.argument if accesses is None else accesses.written
+        results, keys, declared = history.result, history.key, meanings(history.functions)
+        reads = [is_ok & history.calls(name) for name, one in declared.items() if one.may_find_nothing]
+    codes = sorted({_find_placeholder(history, results[rows], written) for rows in reads} - {NIL})
+    if not codes:
+        return history
+    is_read = np.logical_or.reduce(reads)
+    words = [str(_get_stored(history.values.value(code))) for code in codes]
+    for code, word in zip(codes, words, strict=True):
+        if _is_declared_absent(word):
+            return _with_placeholders(_find_nothing(is_read & (results == code), history))
+    rows, listed = is_read & np.isin(results, codes), shorten_input(" or ".join(words))
+    option = format_option("outcomes", shorten_input(",".join(f"{word}=absent" for word in words)))
+    cause = f"the result {listed}, which was never written and may mean that nothing was found"
+    remedy = (
+        f"if it does, use {option}; if it is an initial value, use "
+        f"{format_option('initial', 'VALUE')}; if neither, use {format_option('allow_vacuous', 'True')}"
+    )
+    affected = frozenset(keys[rows].tolist())
+    return with_alternatives(history, Alternative(cause, remedy, affected, partial(_find_nothing, rows)))
+
+
+def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
+    """Return the most frequent unwritten result if it recurs, or has a type of its own; otherwise NIL."""
+    codes, counts = np.unique(results[(results != NIL) & ~np.isin(results, written)], return_counts=True)
+    if not len(codes):
+        return NIL
+    code, value = int(codes[counts.argmax()]), history.values.value
+    result = _get_stored(value(code))
+    arguments = [_get_stored(value(one)) for one in written[written != NIL][: 10 * _SAMPLE].tolist()]
+    parts = [*arguments, *_iter_scalars(tuple(arguments))]
+    if result is None or result in parts or (result and isinstance(result, tuple)):
+        return NIL
+    has_own_type = bool(parts) and type(result) not in map(type, parts)
+    return code if counts.max() > 1 or has_own_type or _is_declared_absent(result) else NIL
+
+
+def _is_declared_absent(result: Any) -> bool:
+    return current_vocabulary().lookup_outcome(str(result).lower()) == "absent"
+
+
+def _find_nothing(rows: Mask, history: History) -> History:
+    """The reading in which these operations, or these steps of transactions, return nil."""
+    if (micro := history.micro) is None:
+        return replace(history, result=np.where(rows, NIL, history.result))
+    return replace(history, micro=replace(micro, value=np.where(rows, NIL, micro.value)))
 
 
 def _list_accesses(history: History) -> _Accesses | None:

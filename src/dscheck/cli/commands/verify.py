@@ -139,7 +139,9 @@ def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **opti
     if not request.is_partitioned and _may_succeed_out_of_core(result):
         click.echo("use --disk DIR to check linearizability in partitions that fit in memory", err=True)
     has_question = result.account.doubts or any(level.question for level in result.level_results)
-    if advice and has_question and result.verdict is Verdict.UNDECIDED:
+    if advice and (
+        result.verdict is Verdict.VIOLATED or (has_question and result.verdict is Verdict.UNDECIDED)
+    ):
         click.echo(advice[0], err=True)
     ctx.exit(result.exit_code)
 

@@ -8,7 +8,7 @@ from dscheck.common.lexicon.times import TTL_UNITS
 from dscheck.common.lexicon.words import word_set
 
 _HEADERS: Final = {
-    "process": "process client clientid thread threadid session sessionid worker sid user userid",
+    "process": "process client clientid thread threadid session sessionid worker goroutine sid user userid",
     "function": "function f op operation operationname method command cmd call",
     "key": "key k object register variable",
     "argument": "argument arg args input request parameter",

@@ -63,6 +63,8 @@ Lines = npt.NDArray[np.int64]
 
 FORMAT: Final = "mapping"
 UNANSWERED_REMEDY: Final = "answer it, and remove it from unanswered= in the mapping"
+UNLISTED_STATUS: Final = " (not in OUTCOMES)"
+"""A draft appends this to a status that it does not know."""
 _BATCH_RECORDS: Final = 1 << 13
 _MAX_ERROR_WIDTH: Final = 300
 _ITEM_TYPES: Final = frozenset((Op, Invoke, Return))
@@ -314,7 +316,7 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     _check_columns(columns, lines)
     datatype = options.hints.get("datatype")
     is_built_in = datatype == "versioned-kv" or (datatype is None and has_own_functions.get() is False)
-    if is_built_in and _expand_creating_writes(columns, lines):
+    if is_built_in and (_expand_creating_writes(columns, lines) or _has_cas_with_fields(columns)):
         datatype = "versioned-kv"
     if timedelta in columns.get("duration", Column.of(())).types:
         columns["duration"] = columns["duration"].recode(_format_timedelta)
@@ -330,11 +332,25 @@ def _build_history(run: _MappingRun, options: MappingOptions, name: str) -> tupl
     except HistoryError as error:
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
+        if (mark := UNLISTED_STATUS.lower()) in error.problem:
+            problem, fix = (
+                error.problem.replace(mark, "").partition("; use")[0],
+                "add it to OUTCOMES in the mapping",
+            )
+            raise HistoryError(problem, line=error.line, fix=fix) from None
         raise
     if not is_timed:
         history = _without_times(history)
     hints = {**history.hints, **options.hints, **({"datatype": datatype} if datatype else {})}
     return replace(history, hints=hints), item_lines
+
+
+def _has_cas_with_fields(columns: Mapping[str, Column]) -> bool:
+    """Return whether a `cas` has an argument such as `{"value": 1, "if_version": 7}`."""
+    if "argument" not in columns or "cas" not in columns["function"].distinct:
+        return False
+    calls = zip(columns["function"], columns["argument"], strict=True)
+    return any(name == "cas" and isinstance(cell, dict) and "if_version" in cell for name, cell in calls)
 
 
 def _expand_creating_writes(columns: dict[str, Column], lines: Sequence[int]) -> bool:

@@ -18,6 +18,7 @@ from dscheck.histories.unused_columns.sample import (
     group_by_case,
     group_rows,
     is_default,
+    normalise,
 )
 from dscheck.histories.unused_columns.ties import CONCLUSIVE, SUGGESTIVE, Tie, estimate_chance, split_keys
 from dscheck.histories.values import NIL
@@ -46,9 +47,31 @@ def find_version(sample: Sample, topic: Topic) -> Iterator[Tie]:
     if sample.is_boolean or topic in (Topic.MEASURE, Topic.SCOPE):
         return
     if topic is Topic.VERSION and _varies_within_a_key(sample):
-        yield Tie(phrase="changes between the operations on a key, like a version")
+        phrase = "changes between the operations on a key, like a version"
     elif _is_followed_by_reads(sample) and _outweighs_header(sample, topic) and not _is_digest(sample):
-        yield Tie(phrase="changes with each write and is repeated by reads, like a version")
+        phrase = "changes with each write and is repeated by reads, like a version"
+    else:
+        return
+    if _is_expected_by_cas(sample):
+        phrase += ", and has the values that cas expects"
+        yield Tie(phrase=phrase, affected=np.ones(len(sample.history), np.bool_))
+    else:
+        yield Tie(phrase=phrase)
+
+
+def _is_expected_by_cas(sample: Sample) -> bool:
+    """Return whether the expected values of `cas` match the cells at least as well as the written values."""
+    history, expected, written = sample.history, [], set()
+    for call, _ in sample.gapless:
+        is_cas = call.meaning is not None and call.meaning.argument is ArgumentKind.OLD_AND_NEW
+        if is_cas and isinstance(pair := history.values.value(int(history.argument[call.row])), tuple):
+            expected += [(call.key, normalise(old)) for old in pair[:1] if not is_default(normalise(old))]
+            written |= {(call.key, normalise(new)) for new in pair[1:]}
+        elif not call.is_read:
+            written.add((call.key, call.value))
+    cells = {(call.key, cell) for call, cell in sample.gapless if cell}
+    matches = sum(one in cells for one in expected)
+    return cells != written and matches >= max(sum(one in written for one in expected), len(expected) / 2, 1)
 
 
 def is_revision(sample: Sample, topic: Topic) -> bool:

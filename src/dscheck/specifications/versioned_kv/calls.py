@@ -72,7 +72,7 @@ class ParsedCall:
 
     def _parse_map(self, what: str, value: Any, allowed: tuple[str, ...]) -> Map:
         parsed = {}
-        for name, item in _require_map(what, value).items():
+        for name, item in _require_map(what, value, allowed).items():
             if name not in allowed:
                 raise DscheckError(f"{what} has no field {format_literal(name)}; it has {', '.join(allowed)}")
             if item is not None and (expected := _check_type(name, item)):
@@ -269,7 +269,8 @@ def _wrap(name: str, value: Any) -> Map:
     return _require_map(name, value) if isinstance(value, dict | Fields) else {name: value}
 
 
-def _require_map(what: str, value: Any) -> Map:
+def _require_map(what: str, value: Any, names: tuple[str, ...] = ()) -> Map:
     if not isinstance(value, dict | Fields):
-        raise DscheckError(f"{what} must be a map, not {format_literal(value)}")
+        fields = f" with fields among {', '.join(names)}" if names else ""
+        raise DscheckError(f"{what} must be a map{fields}, not {format_literal(value)}")
     return dict(value.pairs if isinstance(value, Fields) else value)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Collection
 from typing import Any, Final
 
 from dscheck.common.lexicon.commands import (
@@ -24,6 +25,7 @@ from dscheck.histories.mappings.draft.events import (
 from dscheck.histories.mappings.draft.guesses import Guesses
 from dscheck.histories.mappings.draft.sample import MAX_WORDS, Field, determines
 from dscheck.histories.mappings.draft.stores import name_commands
+from dscheck.histories.mappings.draft.values import collect_values
 from dscheck.histories.mappings.fields import parse_value
 from dscheck.histories.vocabulary import current_vocabulary
 from dscheck.specifications.catalogue import DETECTION_ORDER
@@ -44,6 +46,10 @@ _ARGUMENT_FORMS: Final = {
     ArgumentKind.OLD_AND_NEW: "(old value, new value)",
     ArgumentKind.TRANSFER: '{"from": ..., "to": ..., "amount": ...}',
 }
+_CONDITIONAL_FORMS: Final = (
+    'put_if_absent(value) -> True or False, and with datatype="versioned-kv" put({"value": ..., "if_value" '
+    'or "if_version": ..., or "if_absent": True}) -> True or False'
+)
 
 
 def guess_calls(guesses: Guesses) -> None:
@@ -136,6 +142,14 @@ def _split_function(text: str) -> tuple[str, list[str]]:
     return "", []
 
 
+def _drop_shared_words(text: str, texts: Collection[str]) -> str:
+    """Return `get` for `GetValue` beside `SetValue`: a word that all names have distinguishes none."""
+    words = split_name(text[-80:])
+    own = [word for word in words if not all(word in split_name(other[-80:]) for other in texts)]
+    is_given = text.lower() in current_vocabulary().functions
+    return "_".join(own) if own != words and not is_given and _find_function("_".join(own)) else text
+
+
 def _score_function(field: Field) -> tuple[float, ...]:
     """Prefer the field with the most distinct functions, and then the one that is filled most often."""
     counts = Counter(filter(None, field.texts))
@@ -163,8 +177,10 @@ def _score_function(field: Field) -> tuple[float, ...]:
 def _name_functions(guesses: Guesses, field: Field) -> None:
     """Name the functions. An unknown text is one too, if its records have the fields of an operation."""
     texts = list(dict.fromkeys(filter(None, field.texts)))
-    names = {text: name for text in texts if (name := _find_function(text))}
-    names |= {text: "get" for text in texts if _is_range_of_one_key(text, field, guesses)}
+    names = {text: name for text in texts if (name := _find_function(_drop_shared_words(text, texts)))}
+    names |= {
+        text: "get" for text in texts if text not in names and _is_range_of_one_key(text, field, guesses)
+    }
     if "HEAD" in texts and EXISTENCE_METHODS.keys() >= set(texts):
         names, guesses.has_only_existence = {text: EXISTENCE_METHODS[text] for text in texts}, True
         guesses.questions.append("Are the objects that exist the elements of a set? The log has no GET.")
@@ -210,9 +226,21 @@ def _list_choices(names: dict[str, str], datatype: str | None) -> dict[str, str]
         for one in declared_functions(datatype).values()
     ]
     if "get" in match_functions(["get"], datatype) and any(one.overwrites for one in matched.values()):
-        forms.append("put_if_absent(value) -> True or False")
+        forms.append(_CONDITIONAL_FORMS)
     comment = f"A {datatype} has: {', '.join(forms)}. Give the argument and the result below."
-    return {text: comment for text, name in names.items() if matched and name not in matched}
+    if datatype != "counter":
+        comment += f" A counter has: {', '.join(declared_functions('counter'))}."
+    return {
+        text: comment
+        for text, name in names.items()
+        if matched and (name not in matched or _has_two_meanings(text, names))
+    }
+
+
+def _has_two_meanings(text: str, texts: Collection[str]) -> bool:
+    """Return whether two parts of a name are functions, as in `fetch_add`."""
+    name, others = _split_function(_drop_shared_words(text, texts))
+    return any(_find_function(word) not in ("", name, "generate") for word in others if len(word) > 1)
 
 
 def _is_no_access(function: Function) -> bool:
@@ -234,7 +262,7 @@ def _is_range_of_one_key(text: str, function: Field, guesses: Guesses) -> bool:
 
 
 def check_variants(guesses: Guesses) -> None:
-    """Ask about a function with a word that the others lack, as `set_if_newer` beside `get`."""
+    """Ask about each function whose name or records leave a doubt."""
     field = guesses.roles.get("function")
     if field is None:
         return
@@ -242,21 +270,54 @@ def check_variants(guesses: Guesses) -> None:
     conditions = [guesses.condition.field] if guesses.condition else []
     texts = dict.fromkeys(field.at(guesses.calls))
     is_store = any(one.overwrites for one in guesses.meanings.values())
+    meant = {text: guesses.meanings.get(name, name) for text, name in guesses.function_names.items()}
     for text in texts:
-        # the names of other types often have objects, as in `ReserveJob`, so only a rival casts doubt
-        has_rival = [*guesses.function_names.values()].count(guesses.function_names[text]) > 1
-        if not (is_store or has_rival):
-            continue
+        name = guesses.function_names[text]
+        rivals = [other for other in texts if other != text and meant[other] == meant[text]]
         rows = [row for row in guesses.calls if field.texts[row] == text]
         is_explained = any(one.share_filled(rows) == 1 for one in conditions) or (
             text in commands and normalise_name(text).endswith((commands[text], *CREATING_ENDINGS))
         )
         others = {word for other in texts if other != text for word in split_name(other)}
-        is_explained |= split_name(text[-80:])[-1:] == ["range"]
-        if others and not is_explained and not others.issuperset(_split_function(text)[1]):
-            guesses.unanswered.append(
-                f"Is {text[:60]!r} a plain {guesses.function_names[text]}? If not, change it in FUNCTIONS."
-            )
+        is_explained |= _is_range_of_one_key(text, field, guesses)
+        extra = [] if is_explained else _split_function(_drop_shared_words(text, texts))[1]
+        filled = _collect_operands(text, field, guesses)
+        if extra and _has_two_meanings(text, texts):
+            reason = "Its name has two meanings. "
+        elif any(not filled and _collect_operands(other, field, guesses) for other in rivals):
+            reason = f"Unlike another {name}, it never has a value. "
+        elif extra and not _shares_values(text, field, guesses):
+            reason = "No value links it to another function. "
+        # the names of other types often have objects, as in `ReserveJob`, so only a rival casts doubt
+        elif (is_store or rivals) and others and not others.issuperset(extra):
+            reason = ""
+        else:
+            continue
+        guesses.unanswered.append(f"Is {text[:60]!r} a plain {name}? {reason}If not, change it in FUNCTIONS.")
+
+
+def _collect_operands(text: str, function: Field, guesses: Guesses) -> set[str]:
+    """Return the arguments and the results of the calls with this text."""
+    values = set()
+    for name, call, end in guesses.iter_operations():
+        if function.texts[call] == text:
+            for source, row in ((guesses.arguments.get(name), call), (guesses.results.get(name), end)):
+                for field in source if isinstance(source, tuple) else [source]:
+                    values.update(collect_values(field, [row]) if isinstance(field, Field) else ())
+    return values
+
+
+def _shares_values(text: str, function: Field, guesses: Guesses) -> bool:
+    """Return false for a read that returns no written value, and for a write whose values are never read."""
+    meaning = guesses.meanings.get(guesses.function_names[text])
+    if meaning is None or guesses.messages or not (meaning.may_find_nothing or meaning.overwrites):
+        return True
+    values = _collect_operands(text, function, guesses)
+    return any(
+        values & _collect_operands(other, function, guesses)
+        for other, name in guesses.function_names.items()
+        if name in guesses.meanings and guesses.meanings[name].may_find_nothing != meaning.may_find_nothing
+    )
 
 
 def _fit_to_store(names: set[str]) -> dict[str, str]:

@@ -53,7 +53,11 @@ def draft_mapping(
         guesses = _make_guesses(Guesses(sample, store))
     check_later_records(guesses)
     code, unread = write_code(guesses)
-    obstacles = [*guesses.unanswered, *_try_code(code, paths, options, interpret)]
+    problems, of_fields = _try_code(code, paths, options, interpret)
+    if of_fields:
+        guesses.unanswered += of_fields
+        code, unread = write_code(guesses)
+    obstacles = list(dict.fromkeys([*guesses.unanswered, *problems]))
     questions = [*obstacles, *guesses.questions]
     return Draft(write_comments(questions, unread) + code, questions, len(obstacles))
 
@@ -85,8 +89,11 @@ def _make_guesses(guesses: Guesses) -> Guesses:
 
 def _try_code(
     code: str, paths: Sequence[Path], options: ReadOptions, interpret: Interpret | None
-) -> list[str]:
-    """Return the errors and the doubts that the mapping gives on the whole log, if its guesses are right."""
+) -> tuple[list[str], list[str]]:
+    """Return the errors and the doubts that the mapping gives on the whole log, if its guesses are right.
+
+    The second list repeats the doubts about unread fields that no alternative reading can settle.
+    """
     namespace: dict[str, Any] = {}
     exec(compile(code, "the draft", "exec"), namespace)
     errors, history = [], None
@@ -97,7 +104,7 @@ def _try_code(
     except DscheckError as error:
         errors.append(f"The draft does not work yet: {error}.")
     if history is None:
-        return errors
+        return errors, []
     # a doubt and an alternative about one field have the same remedy
     doubts = {
         one.remedy or str(one): f"{str(one)[0].upper()}{str(one)[1:]}." for one in history.account.doubts
@@ -105,7 +112,11 @@ def _try_code(
     for one in history.alternatives:
         if not one.doubts:
             doubts.setdefault(one.remedy, f"A violation may be due to {one.cause}; {one.remedy}.")
-    return errors + [text for remedy, text in doubts.items() if remedy != UNANSWERED_REMEDY]
+    checked = {doubt for one in history.alternatives for doubt in one.doubts}
+    hiding = (one for one in history.account.left_out if one.may_hide_violation and one not in checked)
+    fields = [doubts[one.remedy] for one in hiding if one.remedy and one.what.startswith("field ")]
+    problems = [text for remedy, text in doubts.items() if remedy != UNANSWERED_REMEDY]
+    return errors + problems, fields
 
 
 def _guess_copies(guesses: Guesses) -> None:

@@ -22,6 +22,8 @@ class Condition(NamedTuple):
     is_expected_value: bool
     """Whether the field holds the expected value. If not, it says that the key must be absent."""
     result: Field | None
+    is_confirmed: bool
+    """False if too few cells are values of their key, so that they may be versions."""
 
 
 class Reply(NamedTuple):

@@ -32,9 +32,21 @@ def guess_key(guesses: Guesses) -> None:
         guesses.unanswered.append(f"{question} Some calls of {name} have none.")
     elif _is_misplaced(key, guesses):
         guesses.unanswered.append(f"{question} Many values are written under one and read under another.")
+    elif other := _find_other_part(key, guesses):
+        guesses.unanswered.append(f"{question} Calls that share it differ in {other.name}.")
     elif not is_named:
         is_evident = likely is not None and (_is_named(key, guesses) or _explains_reads(key, guesses))
         guesses.add_question(question, is_evident=is_evident)
+
+
+def _find_other_part(key: Field, guesses: Guesses) -> Field | None:
+    """Return an unused segment of the same path that the key does not determine, such as its parent."""
+    rows = guesses.calls
+    segments = (
+        one for one in guesses.list_free() if one.path[:-1] == key.path[:-1] and is_in_url(one, guesses)
+    )
+    cases = [f"{name} {text}" for name, text in zip(guesses.functions, key.at(rows), strict=True)]
+    return next((one for one in segments if not determines(cases, one.at(rows))), None)
 
 
 def _needs_key(name: str, guesses: Guesses) -> bool:

@@ -249,7 +249,7 @@ def _lookup(text: str) -> Status | None:
 def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
     """Prefer a field of known statuses with a fitting name, and then the most detailed one."""
     words = Counter(normalise_cell(text) for text in field.at(rows) if text)
-    if not words or len(words) > MAX_WORDS or dict in map(type, field.cells):
+    if not words or len(words) > MAX_WORDS or not {dict, list}.isdisjoint(map(type, field.cells)):
         return ()
     statuses = {word: lookup_status(word) for word in words}
     successes = sum(count for word, count in words.items() if statuses[word] is Status.OK)

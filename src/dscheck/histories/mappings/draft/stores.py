@@ -93,7 +93,9 @@ def find_store(plain: Guesses) -> Store | None:
         for text in dict.fromkeys(function.texts)
         if (command := _find_command(text, plain.function_names.get(text, "")))
     }
-    commands |= {text: "get" for text in commands if plain.function_names.get(text) == "get"}
+    commands |= {  # `Range` and `DeleteRange` are no listings then
+        text: name for text in commands if (name := plain.function_names.get(text, "")) in ("get", "delete")
+    }
     commands |= _find_conditional_writes(plain, function, commands)
     functions = {STORE_FUNCTIONS[command] for command in commands.values()} - {"watch"}
     is_named = plain.datatype == "versioned-kv"
@@ -172,7 +174,8 @@ def _link_by_data(plain: Guesses, fields: dict[str, Field]) -> None:
     calls = list(plain.iter_operations())
     reads = [call for name, call, _ in calls if STORE_FUNCTIONS.get(normalise_name(name)) in _READS]
     free = [one for one in plain.list_free() if one not in fields.values() and not _is_minor(one)]
-    conditions = [fields[role] for role in ("if_match", "if_value") if role in fields] or free
+    doubted = [plain.condition.field] if plain.condition and not plain.condition.is_confirmed else []
+    conditions = [fields[role] for role in ("if_match", "if_value") if role in fields] or [*doubted, *free]
     for condition in conditions:
         expected = [_strip(text) for text in condition.at(plain.calls) if text and text != "*"]
         if not expected or condition.share_filled(reads):

@@ -381,9 +381,17 @@ def guess_condition(guesses: Guesses) -> None:
         if (is_expected and not is_echo) or is_absent:
             conditional = [row for row in writes if field.texts[row]]
             flags = (one for one in own if one is not field and _is_flag(one, conditional))
-            guesses.condition = Condition(name, field, not is_absent, next(flags, None))
+            key = guesses.roles.get("key")
+            keys = key.texts if key else [""] * guesses.sample.size
+            entries = {(keys[row], value) for row in writes for value in collect_values(argument, [row])}
+            expected = [(keys[row], value) for row in conditional for value in collect_values(field, [row])]
+            is_confirmed = bool(is_absent) or sum(one in entries for one in expected) > _MOSTLY * len(
+                expected
+            )
+            guesses.condition = Condition(name, field, not is_absent, next(flags, None), is_confirmed)
             meaning = "the key is absent" if is_absent else "it is the current value"
-            guesses.questions.append(f"Does a {name} with {field.name} take effect only if {meaning}?")
+            question = f"Does a {name} with {field.name} take effect only if {meaning}?"
+            guesses.add_question(question, is_evident=is_confirmed)
             if guesses.condition.result is None and guesses.roles.keys().isdisjoint(("outcome", "error")):
                 guesses.unanswered.append(
                     f"What shows that such a {name} was refused? Its result is then False."

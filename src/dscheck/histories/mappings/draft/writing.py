@@ -15,6 +15,7 @@ from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.mappings.draft.guesses import Guesses, Source, Statement, Store
 from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
+from dscheck.histories.mappings.reading import UNLISTED_STATUS
 
 FUNCTION_NAME: Final = "read_record"
 _WIDTH: Final = 100
@@ -154,6 +155,9 @@ class _Writer:
             yield from (
                 f"    {_quote(text)}: {_quote(meant)}," for text, meant in self._guesses.outcomes.items()
             )
+            for text in dict.fromkeys(self._roles["outcome"].at(self._guesses.skipped)):
+                if text and text not in self._guesses.outcomes:
+                    yield f"    # {_quote(text)}: ...,  # only records in SKIPPED have it"
             yield from ("}", "")
         if flags := self._guesses.flags:
             yield "# Whether a call with this result succeeded, found its element, or changed something."
@@ -292,7 +296,7 @@ class _Writer:
         if self._roles.get("error") is self._roles["outcome"] or outcomes.get("0") == "ok":
             return "False"
         is_http = all(len(text) == 3 and text.isdigit() for text in outcomes if text)
-        return "status" if is_http else 'f"{status} (not in OUTCOMES)"'
+        return "status" if is_http else f'f"{{status}}{UNLISTED_STATUS}"'
 
     def _iter_operation(self) -> Iterator[str]:
         yield from self._iter_function()

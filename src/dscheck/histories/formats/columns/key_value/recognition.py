@@ -13,7 +13,7 @@ from dscheck.common.lexicon.commands import CREATING_COMMANDS, STORE_COMMANDS, S
 from dscheck.common.lexicon.headers import RANGE_WORDS
 from dscheck.common.lexicon.roles import STORE_ROLES
 from dscheck.common.lexicon.words import normalise_name
-from dscheck.histories.errors import HistoryError
+from dscheck.histories.errors import HistoryError, advise_draft
 from dscheck.histories.formats.columns.fields import Field, combine
 from dscheck.histories.formats.columns.inference.row_kinds import RowKind
 from dscheck.histories.formats.columns.inference.schema import Schema, infer_schema
@@ -100,7 +100,7 @@ def recognise(table: Table) -> Recognised | None:
         return None
     candidates = find_candidates(table)
     if unknown and (is_named or candidates.keys() - {"change"}):
-        fix = f"use a mapping, or {{functions=OLD=NEW}} if it is one of {', '.join(STORE_COMMANDS)}"
+        fix = f"{advise_draft()}, or use {{functions=OLD=NEW}} if it is one of {', '.join(STORE_COMMANDS)}"
         raise HistoryError(f"{unknown[0][:40]!r} is no command of a key-value table", fix=fix)
     if unknown or not (candidates.keys() - {"change"} or needs_versioned(table)):
         return None
