@@ -457,3 +457,7 @@ def test_a_key_that_drops_a_varying_part_of_its_path_is_a_question(tmp_path):
         for number, call in enumerate(list_calls(rounds=12))
     ]
     assert asks(check(tmp_path, timed(calls)), "Calls that share it differ")
+
+
+def test_a_shared_word_counts_if_it_is_a_whole_name(tmp_path):
+    assert asks(check(tmp_path, renamed(list_calls(), put="get_then_put")), "two meanings")

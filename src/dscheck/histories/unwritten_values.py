@@ -85,7 +85,10 @@ def _with_placeholders(history: History) -> History:
         accesses = _list_accesses(history)
         written = history.argument if accesses is None else accesses.written
         results, keys, declared = history.result, history.key, meanings(history.functions)
-        reads = [is_ok & history.calls(name) for name, one in declared.items() if one.may_find_nothing]
+        # a count is a sum, which nothing needs to have written
+        is_counter = any(one.argument is ArgumentKind.AMOUNT for one in declared.values())
+        names = [name for name, one in declared.items() if one.may_find_nothing and not is_counter]
+        reads = [is_ok & history.calls(name) for name in names]
     codes = sorted({_find_placeholder(history, results[rows], written) for rows in reads} - {NIL})
     if not codes:
         return history
@@ -115,6 +118,8 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
     arguments = [_get_stored(value(one)) for one in written[written != NIL][: 10 * _SAMPLE].tolist()]
     parts = [*arguments, *_iter_scalars(tuple(arguments))]
     if result is None or result in parts or (result and isinstance(result, tuple)):
+        return NIL
+    if "append" in history.functions and str(result).startswith(tuple(map(str, parts))):
         return NIL
     has_own_type = bool(parts) and type(result) not in map(type, parts)
     return code if counts.max() > 1 or has_own_type or _is_declared_absent(result) else NIL

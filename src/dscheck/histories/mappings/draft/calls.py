@@ -144,10 +144,14 @@ def _split_function(text: str) -> tuple[str, list[str]]:
 
 def _drop_shared_words(text: str, texts: Collection[str]) -> str:
     """Return `get` for `GetValue` beside `SetValue`: a word that all names have distinguishes none."""
-    words = split_name(text[-80:])
-    own = [word for word in words if not all(word in split_name(other[-80:]) for other in texts)]
-    is_given = text.lower() in current_vocabulary().functions
-    return "_".join(own) if own != words and not is_given and _find_function("_".join(own)) else text
+    words = {one: split_name(one[-80:]) for one in texts}
+    shared = set(words[text]).intersection(*words.values())
+    own = {one: "_".join(word for word in words[one] if word not in shared) for one in texts}
+    # but `get` beside `get_and_put` needs its word
+    is_needed = any(_find_function(one) and not _find_function(own[one]) for one in texts if shared)
+    return (
+        own[text] if shared and not is_needed and text.lower() not in current_vocabulary().functions else text
+    )
 
 
 def _score_function(field: Field) -> tuple[float, ...]:
@@ -298,7 +302,7 @@ def check_variants(guesses: Guesses) -> None:
 
 def _collect_operands(text: str, function: Field, guesses: Guesses) -> set[str]:
     """Return the arguments and the results of the calls with this text."""
-    values = set()
+    values = set[str]()
     for name, call, end in guesses.iter_operations():
         if function.texts[call] == text:
             for source, row in ((guesses.arguments.get(name), call), (guesses.results.get(name), end)):

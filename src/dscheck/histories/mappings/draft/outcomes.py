@@ -47,6 +47,8 @@ def guess_outcome(guesses: Guesses) -> None:
     rows = guesses.returns
     outcome = guesses.assign("outcome", lambda field: _score_outcome(field, rows))
     event = guesses.roles.get("event")
+    if event is not None and list in map(type, event.cells):  # it has results, and no statuses
+        event = None
     if outcome is None and event is not None and any(map(_lookup, {*event.at(rows)} - {*guesses.call_words})):
         guesses.roles["outcome"] = event
     guesses.assign("error", lambda field: _score_error(field, rows))
