@@ -20,6 +20,8 @@ from dscheck.histories.history import FAIL, MICRO_KINDS, OK, History
 from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
+from dscheck.specifications.functions import Effect
+from dscheck.specifications.meanings import list_names
 from dscheck.specifications.versioned_kv.calls import expand_argument
 
 UNSEEN: Final = object()
@@ -258,7 +260,7 @@ def _list_absent_keys(page: Any, selection: Mapping[str, Any], keys: list[str]) 
 
 _ADDS: Final = ("append", "add", "zincrby")
 _REMOVALS: Final = ("remove", "zrem")
-_READS: Final = READS | {"contains", "range", "zrange"}
+_READS: Final = READS | list_names(lambda one: one.effect is Effect.READ, synonyms=False)
 _SPLITTERS: Final[Mapping[str, Callable[[Iterable[_Step], Any], Iterable[Cell]]]] = {
     **dict.fromkeys(("register", "cas-register", "rw-register"), _split_registers),
     **dict.fromkeys(("list-append", "set", "sorted-set"), _split_collections),
