@@ -21,7 +21,7 @@ from dscheck.specifications.bank import account_name, parse_balances, parse_tran
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
 from dscheck.specifications.functions import Effect
-from dscheck.specifications.meanings import list_names
+from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.versioned_kv.calls import expand_argument
 
 UNSEEN: Final = object()
@@ -258,9 +258,14 @@ def _list_absent_keys(page: Any, selection: Mapping[str, Any], keys: list[str]) 
             yield keys[index]
 
 
-_ADDS: Final = ("append", "add", "zincrby")
-_REMOVALS: Final = ("remove", "zrem")
-_READS: Final = READS | list_names(lambda one: one.effect is Effect.READ, synonyms=False)
+def _list_functions(effect: Effect, *datatypes: str) -> frozenset[str]:
+    declared = (one for datatype in datatypes for one in declared_functions(datatype).values())
+    return frozenset(one.name for one in declared if one.effect is effect)
+
+
+_ADDS: Final = _list_functions(Effect.WRITE, "append-list", "set") | {"zincrby"}
+_REMOVALS: Final = _list_functions(Effect.REMOVE, "set", "sorted-set")
+_READS: Final = READS | _list_functions(Effect.READ, "set", "sorted-set", "versioned-kv")
 _SPLITTERS: Final[Mapping[str, Callable[[Iterable[_Step], Any], Iterable[Cell]]]] = {
     **dict.fromkeys(("register", "cas-register", "rw-register"), _split_registers),
     **dict.fromkeys(("list-append", "set", "sorted-set"), _split_collections),
