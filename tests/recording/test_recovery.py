@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import sqlite3
 import sys
+from contextlib import suppress
 from pathlib import Path
+from threading import Barrier, Event
 from types import SimpleNamespace
 
 import pytest
@@ -381,3 +383,28 @@ def test_answers_to_reads_do_not_make_up_for_writes_that_time_out(record, monkey
     monkeypatch.setattr("dscheck.recording.load._RECONNECT_SECONDS", 0)
     result = verify(record(OneNode, "read-your-writes", steps=10, clients=1))
     assert "node 1 answered no write request during recovery" in result.sentence()
+
+
+def test_calls_that_time_out_while_the_clients_stop_leave_no_doubt(tmp_path: Path, monkeypatch) -> None:
+    class Interrupted(load_workload_class("read-your-writes")):
+        def act(self, client):
+            if not has_recovered.is_set():
+                return super().act(client)
+            with suppress(TimeoutError), client.call("write", client.next(), key=-1):
+                are_calling.wait(TIMEOUT_SECONDS)
+                loads[0].clients._stop_event.wait(TIMEOUT_SECONDS)
+                raise TimeoutError
+            return None
+
+    def stop_during_calls(load: RealLoad) -> bool:
+        if not has_recovered.is_set():
+            loads.append(load)
+            has_recovered.set()
+            are_calling.wait(TIMEOUT_SECONDS)
+        return stop(load)
+
+    loads, has_recovered, are_calling, stop = [], Event(), Barrier(4), RealLoad.stop
+    monkeypatch.setattr(RealLoad, "stop", stop_during_calls)
+    run = Run(database=Sqlite, workload=Interrupted(2), seconds=0, clients=3)
+    account = read(run.record(tmp_path / "run")).account
+    assert (account.doubts, [text for text in account.warnings if "ignored" in text]) == ((), [])

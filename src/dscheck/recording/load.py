@@ -116,8 +116,13 @@ class RealLoad(Load):
         self._clock.advance(_PROBE_INTERVAL)
 
     def stop(self) -> bool:
+        """A call that times out meanwhile is not held against its node, which gets no later one to answer."""
         if self._have_stopped is None:
+            for replies in self._replies:
+                replies.is_recovering = False
             self._have_stopped = self.clients.stop(CLIENT_TIMEOUT_SECONDS)
+            for replies in self._replies:
+                replies.begin_recovery()
         return self._have_stopped
 
     def wait_until_idle(self, timeout: int) -> bool:

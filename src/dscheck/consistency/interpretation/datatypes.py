@@ -76,7 +76,8 @@ def detect(history: History) -> str:
         raise DscheckError(
             f"no data type fits {history.name}: a set's add takes an element, but no add has an argument; "
             f"if a column has the element or the amount, use {format_option('columns', 'argument=...')}; "
-            f"if each adds 1 to a counter, use {format_option('functions', 'add=inc')}"
+            f"if each adds 1 to a counter, use {format_option('functions', 'add=inc')}, where add is "
+            "the log's own name for that function"
         )
     return name
 
