@@ -204,4 +204,4 @@ class Recovery:
         if not self._nodes.list_failed():
             for node, request, sent in self._load.list_unanswered():
                 if sent < MIN_IGNORED:
-                    yield f"{node} ignored a {request}, and answered no later one in the time to recover"
+                    yield f"{node} ignored its last {request} of the run"
