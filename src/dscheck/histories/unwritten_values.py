@@ -26,6 +26,8 @@ _SEVERAL: Final = 5
 """If reads return this many values, and none of them was written, the values were misread in some way."""
 _OPENING: Final = re.compile(r"""['"(\[{<=:\s]""")
 _CLOSING: Final = re.compile(r"""['")\]}>,;\s]|$""")
+_SUMMANDS: Final = (ArgumentKind.AMOUNT, ArgumentKind.ID_AND_AMOUNT, ArgumentKind.TRANSFER)
+"""A count or a balance is a sum of these, which nothing needs to have written."""
 _MAX_BOUNDARIES: Final = 12
 _REMEDY: Final = "if reads and writes log a value in different forms, convert it in a mapping"
 
@@ -85,9 +87,8 @@ def _with_placeholders(history: History) -> History:
         accesses = _list_accesses(history)
         written = history.argument if accesses is None else accesses.written
         results, keys, declared = history.result, history.key, meanings(history.functions)
-        # a count is a sum, which nothing needs to have written
-        is_counter = any(one.argument is ArgumentKind.AMOUNT for one in declared.values())
-        names = [name for name, one in declared.items() if one.may_find_nothing and not is_counter]
+        has_sums = any(one.argument in _SUMMANDS for one in declared.values())
+        names = [name for name, one in declared.items() if one.may_find_nothing and not has_sums]
         reads = [is_ok & history.calls(name) for name in names]
     codes = sorted({_find_placeholder(history, results[rows], written) for rows in reads} - {NIL})
     if not codes:
