@@ -66,6 +66,11 @@ class LazyAtoms(Sequence[Any]):
     def extend(self, atoms: Sequence[Any]) -> None:
         self._appended.extend(atoms)
 
+    def has_empty_text(self) -> bool:
+        """Whether "" is among them. Unlike a search, this unpacks none."""
+        is_empty = np.diff(np.asarray(self._ends, np.int64), prepend=0) == 0
+        return bool((is_empty & (np.frombuffer(self._kinds, np.uint8) == TEXT)).any()) or "" in self._appended
+
     def _unpack(self, index: int) -> Any:
         begin = self._ends[index - 1] if index else 0
         data = bytes(self._packed[begin : self._ends[index]])

@@ -71,9 +71,9 @@ def _replace_empty_strings(history: History) -> Codes:
 
 def _is_empty_string_absent(history: History) -> bool:
     """Whether every get that returned "" certainly found no value, because "" was never stored."""
-    empty = history.values.find("")
-    if empty is None or "get" not in history.functions:
+    if "get" not in history.functions or not history.values.atoms.has_empty_text():
         return True
+    empty = history.values.code("")
     is_get = history.function == history.functions.index("get")
     if not (is_get & (history.result == empty)).any():
         return True
