@@ -57,7 +57,7 @@ def test_a_write_that_returns_0_may_have_failed(read, exit_code):
 
 
 @pytest.mark.parametrize(("write", "read"), [("push", "pop"), ("enqueue", "dequeue"), ("put", "get")])
-@pytest.mark.parametrize(("nothing", "count", "exit_code"), [("void", 1, 3), (-1, 2, 3), (-1, 1, 1)])
+@pytest.mark.parametrize(("nothing", "count", "exit_code"), [("void", 1, 3), (99, 2, 3), (99, 1, 1)])
 def test_an_unwritten_result_may_mean_that_nothing_was_found(write, read, nothing, count, exit_code):
     calls = [*[(read, None, nothing)] * count, (write, 1, None), (read, None, 1)]
     assert check(*calls).exit_code == exit_code

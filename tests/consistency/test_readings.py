@@ -202,6 +202,13 @@ def test_a_heap_that_returns_its_least_element_is_not_accused(tmp_path, put, tak
     assert follow_advice(write_table(tmp_path, "client,op,value", *rows)) == [1, 0]
 
 
+@pytest.mark.parametrize("unset", [0, -1])
+def test_a_single_read_of_an_unset_key_may_return_a_number(tmp_path, unset):
+    before, after = [f"a,get,k,{unset}", "a,put,k,5", "b,get,k,5"], ["a,put,k,5", f"b,get,k,{unset}"]
+    assert verify(write_table(tmp_path, "client,op,key,value", *before)).verdict is Verdict.UNDECIDED
+    assert verify(write_table(tmp_path, "client,op,key,value", *after)).verdict is Verdict.VIOLATED
+
+
 def test_a_shallow_queue_with_one_reordering_does_not_pass_as_a_stack(tmp_path):
     assert follow_advice(write_table(tmp_path, "client,op,value", *push_and_pop(6, 1))) == [0, 1]
 

@@ -371,9 +371,9 @@ def test_options_of_writes_are_a_doubt_although_reads_have_their_own(tmp_path: P
 
 
 def test_a_default_explains_a_value_that_was_never_written_but_no_lost_write(tmp_path: Path) -> None:
-    rows = "client,op,key,value,c7 a,get,x,0,0 a,put,x,2, b,get,x,{},0"
+    rows = "client,op,key,value,c7 a,get,x,9,9 a,put,x,2, b,get,x,{},9"
     assert "if it finds nothing" in explain(verify_rows(tmp_path, rows.format(2)))
-    assert verify_rows(tmp_path, rows.format(0)).verdict is VIOLATED
+    assert verify_rows(tmp_path, rows.format(9)).verdict is VIOLATED
 
 
 @mapping(time_unit="ms")

@@ -28,6 +28,7 @@ _OPENING: Final = re.compile(r"""['"(\[{<=:\s]""")
 _CLOSING: Final = re.compile(r"""['")\]}>,;\s]|$""")
 _SUMMANDS: Final = (ArgumentKind.AMOUNT, ArgumentKind.ID_AND_AMOUNT, ArgumentKind.TRANSFER)
 """A count or a balance is a sum of these, which nothing needs to have written."""
+_USUAL_PLACEHOLDERS: Final = (0, -1)
 _MAX_BOUNDARIES: Final = 12
 _REMEDY: Final = "if reads and writes log a value in different forms, convert it in a mapping"
 
@@ -110,7 +111,7 @@ def _with_placeholders(history: History) -> History:
 
 
 def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
-    """Return the most frequent unwritten result if it recurs, or has a type of its own; otherwise NIL."""
+    """Return the most frequent unwritten result if it recurs, is 0 or -1, or has its own type; else NIL."""
     codes, counts = np.unique(results[(results != NIL) & ~np.isin(results, written)], return_counts=True)
     if not len(codes):
         return NIL
@@ -123,7 +124,8 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
     if "append" in history.functions and str(result).startswith(tuple(map(str, parts))):
         return NIL
     has_own_type = bool(parts) and type(result) not in map(type, parts)
-    return code if counts.max() > 1 or has_own_type or _is_declared_absent(result) else NIL
+    is_likely = counts.max() > 1 or has_own_type or result in _USUAL_PLACEHOLDERS
+    return code if is_likely or _is_declared_absent(result) else NIL
 
 
 def _is_declared_absent(result: Any) -> bool:
