@@ -29,6 +29,7 @@ from dscheck.consistency.verify import verify
 from dscheck.histories.formats import native
 from dscheck.histories.history import OK, History
 from dscheck.simulation.clients import Clients
+from dscheck.simulation.settings import CRASHES
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
@@ -36,7 +37,6 @@ _LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
 """A comma, unless it separates the parameters of one level."""
 _SETTLED_LEVELS: Final = ("convergent", "lossless")
 """If no read is marked as final, these levels take the last ones, which may rightly be stale."""
-_CRASHES: Final = ("kill", "power", "restart")
 _WEAK_SERVICES: Final = ("seq-kv", "lww-kv")
 _SAMPLE_STEPS: Final = 50
 _FAILURE_PHRASES: Final = {
@@ -159,9 +159,9 @@ class _SettlingFactory(WorkloadFactory):
 def _must_be_durable(run: Run, workload_factory: WorkloadFactory, levels: Sequence[str]) -> bool:
     """Whether a crash may have lost a write that the levels overlook, and the final reads must show it.
 
-    A user's final read may be partial, and a weak service may return old values for ever.
+    A user's final read may be partial, and a weak service may return stale values indefinitely.
     """
-    has_crash = any(fault.has_struck and fault.kind in _CRASHES for fault in run.faults)
+    has_crash = any(fault.has_struck and fault.kind in CRASHES for fault in run.faults)
     if not has_crash or run.recovery_doubts or workload_factory.source not in WORKLOADS:
         return False
     if any(map(needs_real_time, levels)):

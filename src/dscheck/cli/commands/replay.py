@@ -38,6 +38,7 @@ from dscheck.common.report.tree import Row, Table
 from dscheck.common.stored import RECORDING_PLAN, RESULT
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
+from dscheck.harness.plan import PLAN_FILE
 
 _outputs: Final = Outputs(*DIAGRAMS)
 _ORIGIN_SHAPE: Final = {
@@ -125,7 +126,7 @@ def _is_recorded(folder: Path) -> bool:
     """Whether `record` has written the folder. An interrupted run has a plan, but no `run.json`."""
     with suppress(OSError):
         return (folder / "run.json").exists() or RECORDING_PLAN.name.encode() in (
-            folder / "plan.json"
+            folder / PLAN_FILE
         ).read_bytes()[:100]
     return False
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from io import StringIO
 from itertools import chain, islice
@@ -88,7 +88,7 @@ class RecordReader:
         self._lines: Iterator[str] = iter(())
         self._line_count = 0
 
-    def read(self) -> Iterator[Record]:
+    def read(self) -> Generator[Record]:
         """Yield the records. Raises HistoryError, with the place, for a damaged one."""
         try:
             if isinstance(self._source, Path):

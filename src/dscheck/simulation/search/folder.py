@@ -15,7 +15,7 @@ from dscheck.common.files import check_writable, create_folder
 from dscheck.common.formatting import join_first
 from dscheck.common.stored import PLAN, StoredFileError
 from dscheck.common.text import escape_unprintable
-from dscheck.harness.plan import Plan
+from dscheck.harness.plan import PLAN_FILE, Plan
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.result import Simulation, describe_steps
 from dscheck.simulation.search.trial import Setup, Trial, check_process_arguments
@@ -26,7 +26,6 @@ from dscheck.simulation.workloads import WorkloadFactory
 
 _Result = TypeVar("_Result", bound=Simulation)
 
-PLAN_FILE: Final = "plan.json"
 _FIX: Final = "correct it, or simulate again"
 _SHAPE: Final = {
     "schema": str,

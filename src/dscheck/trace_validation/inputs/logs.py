@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import chain, islice
 from pathlib import Path
@@ -157,8 +157,8 @@ class _ExcerptLog(Log):
         super().__init__(name, (), options)
         self._records, self._line_count = excerpt
 
-    def read(self) -> Iterator[Record]:
-        return iter(self._records)
+    def read(self) -> Generator[Record]:
+        yield from self._records
 
 
 Source = Path | Sequence[Any] | Excerpt

@@ -149,7 +149,7 @@ def take_sample(paths: Sequence[Path], options: ReadOptions) -> Sample:
     fields = list(_iter_fields(objects, ()))
     has_levels = any(map(_is_level, fields))
     log = RecordReader(str(paths[0]), paths[0], options)
-    with closing(log.read()) as stream:  # type: ignore[type-var]
+    with closing(log.read()) as stream:
         next(stream, None)
     is_from_logger = log.format in ("text", "w3c") or (
         has_levels and log.format != "table" and not nested_path
@@ -162,7 +162,7 @@ def _is_level(field: Field) -> bool:
 
 
 def _iter_records(path: Path, options: ReadOptions, start: int, stop: int | None) -> Iterator[Any]:
-    with closing(RecordReader(str(path), path, options).read()) as stream:  # type: ignore[type-var]
+    with closing(RecordReader(str(path), path, options).read()) as stream:
         yield from (record for _, record in islice(stream, start, stop))
 
 

@@ -29,8 +29,15 @@ _SETTINGS: Final = {
     "admin.enableServer": "false",
 }
 _NUMBERS: Final = (
-    *("tickTime", "initLimit", "syncLimit", "connectToLearnerMasterLimit", "maxClientCnxns"),
-    *("minSessionTimeout", "maxSessionTimeout", "autopurge.snapRetainCount", "autopurge.purgeInterval"),
+    "tickTime",
+    "initLimit",
+    "syncLimit",
+    "connectToLearnerMasterLimit",
+    "maxClientCnxns",
+    "minSessionTimeout",
+    "maxSessionTimeout",
+    "autopurge.snapRetainCount",
+    "autopurge.purgeInterval",
 )
 """The keys of the configuration file whose values ZooKeeper checks."""
 _SWITCHES: Final = ("localSessionsEnabled", "localSessionsUpgradingEnabled", "syncEnabled")
