@@ -11,6 +11,7 @@ _STEP_SECONDS: Final = 40e-6
 _LOOP_SECONDS: Final = 600e-6
 _FINGERPRINT_SECONDS: Final = 120e-6
 _ITEM_SECONDS: Final = 3e-6
+_SETUP_SECONDS: Final = 15e-6
 _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
 _CPU_FACTOR: Final = 4
@@ -37,6 +38,10 @@ class Work:
     def add_fingerprint(self, items: int) -> None:
         """Count a fingerprint of this length."""
         self.seconds += _FINGERPRINT_SECONDS + items * _ITEM_SECONDS
+
+    def add_setup(self, calls: int) -> None:
+        """Count this many calls without scheduling points."""
+        self.seconds += calls * _SETUP_SECONDS
 
     def add_cases(self, count: int) -> None:
         """Count the ranking of this many pairs of calls."""

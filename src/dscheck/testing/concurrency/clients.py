@@ -5,17 +5,17 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Sequence
 from concurrent.futures import Future
 from contextvars import ContextVar
 from copy import deepcopy
 from functools import partial
-from itertools import islice
+from itertools import count, islice
 from operator import attrgetter
 from threading import get_ident
 from typing import Any, Final, NamedTuple
 
-from dscheck.common.errors import ControlFlow
+from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.testing.concurrency.objects.members import supports_with
 from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
@@ -24,6 +24,7 @@ from dscheck.testing.concurrency.objects.operations import (
     IN_PLACE_OPERATORS,
     ITERATE,
     LAST,
+    PASS_TIME,
     SETTER,
     MethodCall,
     Opaque,
@@ -32,6 +33,7 @@ from dscheck.testing.concurrency.objects.operations import (
     takes_result,
 )
 from dscheck.testing.concurrency.objects.result_contents import add_contents, format_contents
+from dscheck.testing.concurrency.scheduling.patched_clocks import random_seeds
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
 
@@ -44,6 +46,10 @@ _current_member: Final[ContextVar[str]] = ContextVar("current_member", default="
 
 class NeedsLoop(ControlFlow):
     """Restarts the test, because the member named in the argument works only in an event loop."""
+
+
+class SetupBlockedError(DscheckError):
+    """A call of a program's setup never ends."""
 
 
 class CallOutcome(NamedTuple):
@@ -111,6 +117,26 @@ class Client:
             return CallOutcome(result, snapshot, f"returned {text}")
         description = "entered" if result is None else f"entered as {text}"
         return CallOutcome(result, (Opaque(manager), snapshot), description)
+
+    async def set_up(self, calls: Sequence[MethodCall]) -> None:
+        """Make calls without scheduling points, and ignore their outcomes."""
+        clock = self.thread.scheduler.clock
+        random_seeds.set(map("setup {}".format, count()))
+        self._keeps_results = any(map(takes_result, calls))
+        for call in calls:
+            clock.note_progress()
+            if call[0] == PASS_TIME:
+                clock.now += call[1]
+                continue
+            with contextlib.suppress(Exception, SystemExit, asyncio.CancelledError):
+                result, _ = await self._invoke(0, call)
+                if result is not None or self._last is LAST:
+                    self._last = result
+                if self._exits:
+                    _, leave = self._exits.pop(0)
+                    await resolve(leave())
+            if self.thread.scheduler.is_over:
+                break
 
     def _observe(self, result: Any) -> tuple[Any, str]:
         """Return the snapshot and text of a result. An error in reading it does not fail the call."""

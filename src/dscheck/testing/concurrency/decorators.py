@@ -7,20 +7,24 @@ from functools import partial
 from typing import Unpack
 
 from dscheck.testing.concurrency.checking.linearization import Criterion
-from dscheck.testing.concurrency.objects.operations import MethodCall
+from dscheck.testing.concurrency.objects.operations import MethodCall, ProgramWithSetup
 from dscheck.testing.concurrency.trials import EXAMPLES_ATTRIBUTE, Options, Test, build_test
 
 
-def example(*clients: Sequence[MethodCall]) -> Callable[[Test], Test]:
+def example(*clients: Sequence[MethodCall], setup: Sequence[MethodCall] = ()) -> Callable[[Test], Test]:
     """Return a decorator that adds a fixed program, which runs before the generated ones.
 
     Args:
         *clients: The calls of each client. A call is a method name and its arguments, such as `("put", "a",
             1)`.
+        setup: Calls that are made before the clients start. `("time passes", 60)` moves the clock by 60 s.
     """
 
     def add_example(test: Test) -> Test:
-        vars(test)[EXAMPLES_ATTRIBUTE] = [list(clients), *vars(test).get(EXAMPLES_ATTRIBUTE, [])]
+        vars(test)[EXAMPLES_ATTRIBUTE] = [
+            ProgramWithSetup(clients, setup),
+            *vars(test).get(EXAMPLES_ATTRIBUTE, []),
+        ]
         return test
 
     return add_example

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
+from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
@@ -19,7 +20,7 @@ from typing import Any
 
 from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.budget import Work
-from dscheck.testing.concurrency.clients import Client, resolve
+from dscheck.testing.concurrency.clients import Client, SetupBlockedError, resolve
 from dscheck.testing.concurrency.final_state import FinalValue, read_public_data
 from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
@@ -28,6 +29,7 @@ from dscheck.testing.concurrency.objects.operations import (
     MethodCall,
     Program,
     format_call,
+    get_setup,
     takes_result,
 )
 from dscheck.testing.concurrency.objects.result_fields import hide_fields
@@ -217,7 +219,27 @@ class ProgramRun:
             stack.callback(self._update_subject)
             self._create_instance()
             self._subject.scope.module_state.save()  # what the test itself wrote is not undone
+            if setup := get_setup(self._program):
+                self._set_up(setup)
             yield
+
+    def _set_up(self, calls: Sequence[MethodCall]) -> None:
+        """Make the calls of the setup where the factory has run: in the test's thread, or in a task."""
+        enters = self._subject.enters_contexts
+        client = Client(
+            self.instance, loop=None, loop_members=None, enters_contexts=enters, keeps_results=False
+        )
+        self._subject.work.add_setup(len(calls))
+        try:
+            if self._loop:
+                self._tasks.append(self._loop.create_task(self._guard(partial(client.set_up, calls))))
+                self._loop.run_until(self._tasks[-1].done)
+            else:
+                Context().run(next, client.set_up(calls).__await__(), None)
+        except Abandoned:
+            self.scheduler.is_over = True
+        if self.scheduler.is_over:
+            raise self.scheduler.failure or SetupBlockedError("a call in setup= blocks forever: remove it")
 
     def _create_instance(self) -> None:
         async def create() -> None:

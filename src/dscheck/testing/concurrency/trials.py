@@ -34,7 +34,14 @@ from dscheck.testing.concurrency.objects.members import (
     list_unused_members,
 )
 from dscheck.testing.concurrency.objects.object_graph import analyze
-from dscheck.testing.concurrency.objects.operations import AWAIT, ENTER, ITERATE, Program
+from dscheck.testing.concurrency.objects.operations import (
+    AWAIT,
+    ENTER,
+    ITERATE,
+    PASS_TIME,
+    Program,
+    get_setup,
+)
 from dscheck.testing.concurrency.objects.result_fields import VolatileFieldsFound
 from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -224,8 +231,8 @@ class _TestRunner:
 
     def run(self, examples: Sequence[Program]) -> str:
         """Run the test, and return its account as text. Raises ProgramFailed with the smallest failure."""
-        for name in (call[0] for program in examples for client in program for call in client):
-            if not has_member(self._instance, name):
+        for name in (call[0] for one in examples for calls in (*one, get_setup(one)) for call in calls):
+            if name != PASS_TIME and not has_member(self._instance, name):
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")
         while True:  # starts again when a run shows that a member is async, or that a field is volatile
             phases = self._plan_phases()

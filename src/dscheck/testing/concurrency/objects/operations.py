@@ -17,6 +17,19 @@ Program = Sequence[Sequence[MethodCall]]
 """The sequence of calls of each client."""
 
 
+class ProgramWithSetup(list[Sequence[MethodCall]]):
+    """A program whose clients start after other calls, the *setup*, whose results are not checked."""
+
+    def __init__(self, clients: Program, setup: Sequence[MethodCall]) -> None:
+        super().__init__(clients)
+        self.setup = setup
+
+
+def get_setup(program: Program) -> Sequence[MethodCall]:
+    """Return the calls that are made before the clients of a program start."""
+    return program.setup if isinstance(program, ProgramWithSetup) else ()
+
+
 class _Last:
     """The type of `LAST`."""
 
@@ -43,6 +56,8 @@ ITERATE: Final = "__iter__.run"
 """The call that iterates over the object without comparing the items, which may be weakly consistent."""
 AWAIT: Final = "__await__"
 """The call that awaits the object itself."""
+PASS_TIME: Final = "time passes"
+"""In a setup, the call that moves the virtual clock, as in `("time passes", 60)`."""
 IN_PLACE_OPERATORS: Final = ("__iadd__", "__isub__", "__imul__", "__ior__", "__iand__", "__ixor__")
 SETTER: Final = ".setter"
 """The suffix of a call that assigns to a property, as in `("start.setter", 1)`."""

@@ -53,11 +53,11 @@ def build_function_patches() -> Iterator[tuple[Any, Any]]:
     origins = {"time": ceil(time.time()), "monotonic": MONOTONIC_ORIGIN, "perf_counter": MONOTONIC_ORIGIN}
     for name, origin in origins.items():
         seconds, nanoseconds = getattr(time, name), getattr(time, f"{name}_ns")
-        yield seconds, _Replacement(seconds, lambda thread, at=origin: at + thread.scheduler.clock.now)
+        yield seconds, _Replacement(seconds, lambda thread, at=origin: at + thread.scheduler.clock.read())
         yield (
             nanoseconds,
             _Replacement(
-                nanoseconds, lambda thread, at=origin: at * 10**9 + round(thread.scheduler.clock.now * 1e9)
+                nanoseconds, lambda thread, at=origin: at * 10**9 + round(thread.scheduler.clock.read() * 1e9)
             ),
         )
 

@@ -63,7 +63,7 @@ class ScheduledLoop(asyncio.BaseEventLoop):
         """The ids of the ready handles that start a client, which may run at any time."""
 
     def time(self) -> float:
-        return MONOTONIC_ORIGIN + self.scheduler.clock.now
+        return MONOTONIC_ORIGIN + self.scheduler.clock.read()
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         self.tasks.append(super().create_task(coro, **options))

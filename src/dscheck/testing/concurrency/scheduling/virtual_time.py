@@ -28,6 +28,7 @@ class VirtualClock:
     def __init__(self, patience: int = PATIENCE) -> None:
         self.now = 0.0
         """The seconds since the start of the run."""
+        self.was_read = False
         self.patience = patience
         self.was_hurried = False
         """Whether the patience ran out, so that the results may differ from those of a real run."""
@@ -35,6 +36,11 @@ class VirtualClock:
         """The number of timers that have expired since a call began or ended."""
         self.idle_steps = 0
         """The number of event loop callbacks since then."""
+
+    def read(self) -> float:
+        """Return the time to the code under test."""
+        self.was_read = True
+        return self.now
 
     def note_progress(self) -> None:
         """Restart the limits, because a call began or ended."""
