@@ -1,9 +1,12 @@
-"""Measures how many wrong views pass the audit.
+"""Measures how many wrong views pass the audit, or what a view costs.
 
     python -m benchmarks.views [MODEL...]
+    python -m benchmarks.views --cost
 
 For each mutant of the catalogue and each of its variables, a view returns all the other variables. The view
 is wrong if the search with it misses the mutant's bug. The verdict must then be undecided, and never "holds".
+
+The cost is that of views and bounds that exclude nothing, so that all searches visit the same states.
 """
 
 from __future__ import annotations
@@ -11,15 +14,20 @@ from __future__ import annotations
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from time import process_time
 from typing import Any
 
-from dscheck import DscheckError, Model, Verdict, explore, view
+from benchmarks.explore.models.philosophers import Philosopher, Philosophers
+from benchmarks.explore.models.small_raft import Append, Server, SmallRaft
+from benchmarks.process import format_row
+from dscheck import DscheckError, Model, Verdict, bound, explore, view
 from dscheck.checker.catalogue import model_class, names
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.variables import variables_of
 
 MAX_STATES = 20_000
-"""A view runs in Python for each state, so larger searches are left out."""
+"""Larger searches are left out of the count of wrong views."""
+COST_STATES = 300_000
 
 
 def list_variables(model: Model) -> list[tuple[type, str]]:
@@ -57,7 +65,77 @@ def check_views(mutant: type[Model]) -> Iterator[tuple[str, str]]:
         yield f"{cls.__name__}.{name}", outcome
 
 
+class BoundedRaft(SmallRaft):
+    @bound
+    def has_low_term(self, s: Server) -> bool:
+        return s.term <= self.terms
+
+
+class ViewOfEachServer(SmallRaft):
+    @view
+    def server(self, s: Server) -> Any:
+        return s.term, s.role, s.voted_for, s.backers, s.entry, s.committed
+
+
+class ViewOfAllServers(SmallRaft):
+    @view
+    def servers(self) -> Any:
+        return [(s.term, s.role, s.voted_for, s.backers, s.entry, s.committed) for s in self.all(Server)]
+
+
+class ViewOfMessages(SmallRaft):
+    @view
+    def append(self, m: Append) -> Any:
+        return m.term, m.entry, m.committed
+
+
+class BoundedPhilosophers(Philosophers):
+    @bound
+    def has_fork(self, p: Philosopher) -> bool:
+        return p.does == "think" or self.left(p).taken
+
+
+class ViewOfEachPhilosopher(Philosophers):
+    @view
+    def philosopher(self, p: Philosopher) -> str:
+        return p.does
+
+
+class ViewOfWholeState(Philosophers):
+    @view
+    def philosophers(self) -> list[str]:
+        return [p.does for p in self.table]
+
+
+def time_per_state(bases: tuple[type[Model], ...], params: dict[str, int]) -> float:
+    """Return the CPU microseconds for each state of the model with these base classes, without audits."""
+    model: Model = type("Measured", bases, {})(**params)
+    start = process_time()
+    result = explore(model, states=COST_STATES, workers=1, audit="none")
+    return 1e6 * (process_time() - start) / result.states
+
+
+def print_costs() -> None:
+    widths = (34, 9, 9, 9, 16, 13)
+    print(
+        format_row(
+            ("CPU µs for each state", "neither", "view", "both", "both / neither", "both / view"), widths
+        )
+    )
+    for plain, bounded, params in (
+        (SmallRaft, BoundedRaft, {}),
+        (Philosophers, BoundedPhilosophers, {"nodes": 16}),
+    ):
+        for viewed in [cls for cls in plain.__subclasses__() if cls.__name__.startswith("View")]:
+            searches = ((plain,), (viewed,), (viewed, bounded))
+            neither, alone, both = (time_per_state(bases, params) for bases in searches)
+            figures = (f"{figure:.2f}" for figure in (neither, alone, both, both / neither, both / alone))
+            print(format_row((viewed.__name__, *figures), widths), flush=True)
+
+
 def main() -> None:
+    if sys.argv[1:] == ["--cost"]:
+        return print_costs()
     counts = Counter[str]()
     for name in sys.argv[1:] or names():
         for mutant in model_class(name).mutants:

@@ -359,8 +359,14 @@ class Worker:
 class Quotient(Protocol):
     """The callback of a breadth-first search on one machine, without a journal or disk, under a view."""
 
-    def merge(self, first: int, states: list[list[int]]) -> list[tuple[int, int]]:
-        """Take the states from number `first` on; return (state, representative) for the merged ones."""
+    def list_hidden_slots(self) -> list[int]:
+        """Return the slots to leave out of the keys of the next states."""
+    def merge(self, first: int, keys: list[bytes | None]) -> list[tuple[int, int]]:
+        """Take the states from number `first` on; return (state, representative) for the merged ones.
+
+        A key is a sequence of native 32-bit numbers: the result of each "view" tree, and then the slot and
+        value of each nonzero slot that is not hidden, in ascending order. A state beyond a bound has None.
+        """
 
 @final
 class Search:
@@ -459,6 +465,8 @@ class Search:
         """Look for a finite path that violates a formula, in a search that has stopped with "states"."""
     def state(self, index: int) -> list[int]:
         """Return the slot values of a stored state."""
+    def may_contain(self, state: list[int]) -> bool:
+        """Return whether a state is stored. States on disk are not searched: with any, it is always true."""
     def values(self) -> list[list[int]]:
         """Return, for each slot, the sorted values that occur in stored states."""
     def path(self, index: int) -> list[Step]:

@@ -70,6 +70,7 @@ def test_engine_and_oracle_agree(
     assert result.verdict is unless_vacuous(verdict(build_graph(instance, None), instance, declared), result)
     if result.verdict is Verdict.VIOLATED:
         check_trace(model(), result)
+    assert explore(model(), audit="none", workers=1, direct="on", **limits).levels == result.levels
     assert without_measurements(explore(model(), audit="all", workers=3, **limits)) == without_measurements(
         result
     )

@@ -549,3 +549,42 @@ def test_an_unreachable_goal_is_confirmed_with_direct_runs() -> None:
             return self.follower > self.leader
 
     assert explore(Stuck, direct="on").finding.name == "ahead"
+
+
+class Dials(Model):
+    """Three dials up to 9, of which the view hides the last."""
+
+    a: int = var(0)
+    b: int = var(0)
+    c: int = var(0)
+
+    @action
+    def turn(self) -> None:
+        name = choose(("a", "b", "c"))
+        setattr(self, name, (getattr(self, name) + 1) % 10)
+
+    @bound
+    def small(self) -> bool:
+        return self.a < 9
+
+    @view
+    def first(self) -> int:
+        assert self.a < 9
+        return self.a
+
+    @view
+    def second(self) -> list[int]:
+        return [self.b]
+
+
+@pytest.mark.parametrize("direct", ["auto", "on"])
+def test_a_view_is_evaluated_only_within_the_bounds(direct: Any) -> None:
+    result = explore(Dials(), direct=direct, audit="none")
+    assert (result.states, result.pruned) == (90, 10)
+
+
+def test_views_and_bounds_run_once_for_each_footprint() -> None:
+    runs = {
+        cost.name: cost.tracked_runs + cost.direct_runs for cost in explore(Dials(), audit="none").profile
+    }
+    assert (runs["small"], runs["first"], runs["second"]) == (10, 9, 10)

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{IntoPyDict, PyDict, PyInt, PyList};
+use pyo3::types::{IntoPyDict, PyBytes, PyDict, PyInt, PyList};
 
 use super::rules::decode_leaf;
 use crate::model::expand::Miss;
 use crate::model::rules::{DirectResult, StateKey};
-use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError};
+use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError, ViewKey};
 use crate::util::budget::StopReason;
 
 /// Forwards a search's queries and progress reports to Python, and polls for signals.
@@ -78,10 +78,25 @@ impl Host for PythonHost<'_> {
         self.view.is_some()
     }
 
-    fn merge(&self, first: u32, states: Vec<Vec<u32>>) -> Result<Vec<(u32, u32)>, SearchError> {
+    fn list_hidden_slots(&self) -> Result<Vec<u32>, SearchError> {
+        let view = self.view.expect("only a search with a view hides slots");
+        Python::attach(|py| {
+            let called = view.call_method0(py, "list_hidden_slots");
+            called.and_then(|slots| slots.extract(py)).map_err(|error| to_search_error(py, error))
+        })
+    }
+
+    fn merge(&self, first: u32, keys: &[ViewKey]) -> Result<Vec<(u32, u32)>, SearchError> {
         let view = self.view.expect("only a search with a view merges states");
         Python::attach(|py| {
-            let called = view.call_method1(py, "merge", (first, states));
+            let mut bytes = Vec::new();
+            let mut to_bytes = |key: &[u32]| {
+                bytes.clear();
+                bytes.extend(key.iter().flat_map(|number| number.to_ne_bytes()));
+                PyBytes::new(py, &bytes)
+            };
+            let keys: Vec<_> = keys.iter().map(|key| key.as_deref().map(&mut to_bytes)).collect();
+            let called = view.call_method1(py, "merge", (first, keys));
             called.and_then(|pairs| pairs.extract(py)).map_err(|error| to_search_error(py, error))
         })
     }

@@ -184,6 +184,7 @@ impl Rules {
             "ends" => TreeKind::Terminal,
             "live" => TreeKind::Liveness,
             "counted" => TreeKind::Counter,
+            "view" => TreeKind::View,
             "map" => TreeKind::Mapping,
             "across" => TreeKind::StepProperty,
             "onward" => TreeKind::Continuation,

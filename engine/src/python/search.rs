@@ -369,6 +369,12 @@ impl Search {
         self.with_state(|state| Ok(state.search_containing(index)?.backend.values(&state.space, index)))
     }
 
+    fn may_contain(&self, state: Vec<u32>) -> PyResult<bool> {
+        self.with_state(|State { space, .. }| {
+            Ok(space.store.roots().archived() > 0 || space.store.find(&space.encode(&state)).is_some())
+        })
+    }
+
     fn values(&self, py: Python<'_>) -> PyResult<Vec<Vec<u32>>> {
         py.detach(|| self.with_state(|state| Ok(state.finished()?.values_seen(&state.space))))
     }

@@ -108,21 +108,27 @@ impl Expander {
 
     /// Evaluates a mapping on the successor, or returns the query for it.
     pub fn map_successor(&self, snapshot: &Snapshot, tree: u32) -> Result<Leaf, Miss> {
-        let (words, direct) = (&self.successor.words, &snapshot.rules.direct);
-        let gap = match walk(snapshot, snapshot.rules.forest.trees[tree as usize].root, words) {
-            WalkEnd::Leaf(leaf) => return Ok(leaf),
-            WalkEnd::Gap(gap) => gap,
-            WalkEnd::Choice(_) => unreachable!("a mapping does not choose"),
-        };
-        if direct.is_used() {
-            let results = direct.load(state_key(snapshot, words));
-            if let Some(result) = results.get(tree, None).first() {
-                return Ok(result.leaf);
-            }
-            if direct.is_direct(tree) {
-                return Err(Miss::direct(tree, &results.state, None));
-            }
-        }
-        Err(Miss::tracked(snapshot, gap, tree, words))
+        evaluate_predicate(snapshot, tree, &self.successor.words)
     }
+}
+
+/// Evaluates a tree without choices on the state in `words`, or returns the query for it.
+#[inline]
+pub fn evaluate_predicate(snapshot: &Snapshot, tree: u32, words: &[u64]) -> Result<Leaf, Miss> {
+    let gap = match walk(snapshot, snapshot.rules.forest.trees[tree as usize].root, words) {
+        WalkEnd::Leaf(leaf) => return Ok(leaf),
+        WalkEnd::Gap(gap) => gap,
+        WalkEnd::Choice(_) => unreachable!("only steps choose"),
+    };
+    let direct = &snapshot.rules.direct;
+    if direct.is_used() {
+        let results = direct.load(state_key(snapshot, words));
+        if let Some(result) = results.get(tree, None).first() {
+            return Ok(result.leaf);
+        }
+        if direct.is_direct(tree) {
+            return Err(Miss::direct(tree, &results.state, None));
+        }
+    }
+    Err(Miss::tracked(snapshot, gap, tree, words))
 }

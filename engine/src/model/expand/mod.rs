@@ -15,7 +15,7 @@ mod triggers;
 mod valid_steps;
 
 pub use bitmap_index::{BitmapIndex, EnabledSteps, IndexCache};
-pub use direct::DirectRequest;
+pub use direct::{DirectRequest, evaluate_predicate};
 pub use properties::PropertyBits;
 pub use recent_roots::RecentRoots;
 pub use step::{Branch, MissingUpdate, Step, StepCounts, Successor, Target, edit_few_words, edit_words};
@@ -105,6 +105,7 @@ impl Phase {
             TreeKind::Step | TreeKind::StepSymmetry(_) => Some(Phase::Steps),
             TreeKind::Always => Some(Phase::Properties),
             TreeKind::StepProperty | TreeKind::Continuation => None, // evaluated on steps, not on states
+            TreeKind::View => None,                                  // evaluated before a state is checked
             _ => Some(Phase::Others),
         }
     }

@@ -29,6 +29,8 @@ pub enum TreeKind {
     StepSymmetry(u32),
     /// The same check for a tree that is not a step.
     PropertySymmetry(u32),
+    /// One method of the model's view of a state. The result is the number of its value.
+    View,
 }
 
 /// Results of a step property from this value on encode a continuation tree.

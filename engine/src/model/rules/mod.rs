@@ -354,7 +354,7 @@ impl RuleSet {
             TreeKind::Liveness if outcome > 3 => {
                 Err(format!("a property says 0 to 3 of a state, not {outcome}"))
             }
-            TreeKind::Liveness | TreeKind::Counter => Ok(()),
+            TreeKind::Liveness | TreeKind::Counter | TreeKind::View => Ok(()),
             TreeKind::StepProperty | TreeKind::Continuation
                 if outcome as usize >= self.forest.trees.len() + CONTINUATION_BASE as usize =>
             {

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use super::block::{BLOCK_STATES, Block, BlockMode};
+use super::block::{Block, BlockMode};
 use super::breadth_first::StateBackend;
 use super::journal::{RecordKind, serialize_duplicates};
 use super::levels::Levels;
@@ -15,6 +15,7 @@ use super::regrouping::RegroupingSchedule;
 use super::report::Termination;
 use super::session::{SearchError, Session};
 use super::space::StateSpace;
+use super::views::merge_states;
 use crate::model::layout::Grouping;
 use crate::model::rules::{StepId, UNKNOWN_STEP};
 use crate::model::store::{MAX_STATES, Parents};
@@ -136,22 +137,6 @@ impl StateBackend for LocalBackend {
     fn parent(&self, state: u64) -> Option<u64> {
         self.parents.parent(state as u32).map(u64::from)
     }
-}
-
-/// Finds the merged ones among the states before number `end`, in the order of their numbers.
-fn merge_states(session: &mut Session, end: u32) -> Result<(), SearchError> {
-    for first in (session.space.merged.classified..end).step_by(BLOCK_STATES as usize) {
-        let states = first..end.min(first.saturating_add(BLOCK_STATES));
-        let values = states.clone().map(|state| session.space.values(state)).collect();
-        let pairs = session.host.merge(first, values)?;
-        session.space.merged.extend(pairs, states.end);
-        session.poll()?;
-    }
-    // Reading a set can allocate slots.
-    if session.sync() {
-        session.reset_expanders();
-    }
-    Ok(())
 }
 
 impl LocalBackend {

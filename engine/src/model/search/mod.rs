@@ -5,6 +5,7 @@
 //! * `breadth_first`, `levels`, `block`, `new_states`: exhaustive search, level by level;
 //! * `lookups`: batched lookups of successors; `regrouping`: the choice of a better layout;
 //! * `local`, `cluster`: its backends for one machine and for several;
+//! * `views`: the states that a view merges;
 //! * `walks`: random simulation;
 //! * `journal`: checkpoints;
 //! * `violations`, `refinement`: checks of states, of steps, and against an abstract model;
@@ -27,6 +28,7 @@ mod session;
 mod space;
 mod task;
 mod transitions;
+mod views;
 mod violations;
 mod walks;
 
@@ -40,4 +42,5 @@ pub use report::{Report, Termination, TraceStep};
 pub use session::{Host, ModelRole, Progress, SearchError, SearchOptions, Session};
 pub use space::StateSpace;
 pub use transitions::build_state_graph;
+pub use views::ViewKey;
 pub use walks::{LivenessProperty, RandomWalks};

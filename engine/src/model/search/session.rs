@@ -17,6 +17,7 @@ use super::refinement::Refinement;
 use super::report::Termination;
 use super::space::StateSpace;
 use super::task::{Context, Queries, Task};
+use super::views::ViewKey;
 use crate::model::expand::{Expander, Miss, TreeSet};
 use crate::model::layout::Fit;
 use crate::model::rules::{DirectResult, RuleDigest};
@@ -75,9 +76,13 @@ pub trait Host: Sync {
     fn has_view(&self) -> bool {
         false
     }
-    /// Takes the values of the states from number `first` on. Returns those whose view an earlier state has,
-    /// as (state, representative) pairs.
-    fn merge(&self, _first: u32, _states: Vec<Vec<u32>>) -> Result<Vec<(u32, u32)>, SearchError> {
+    /// Returns the slots that do not belong in the key of a state under the view.
+    fn list_hidden_slots(&self) -> Result<Vec<u32>, SearchError> {
+        unreachable!("no slot is hidden without a view")
+    }
+    /// Takes the keys of the states from number `first` on. Returns those whose view an earlier state has, as
+    /// (state, representative) pairs.
+    fn merge(&self, _first: u32, _keys: &[ViewKey]) -> Result<Vec<(u32, u32)>, SearchError> {
         unreachable!("no state is merged without a view")
     }
     /// Checks for signals and reports progress. Called periodically, on the calling thread.

@@ -9,20 +9,26 @@ use std::ops::Range;
 pub struct MergedStates {
     /// (state, representative) pairs in ascending order.
     pairs: Vec<(u32, u32)>,
-    /// The number of leading states whose view is known.
-    pub classified: u32,
+    /// For each of the leading states whose view is known, whether it is merged.
+    flags: Vec<bool>,
 }
 
 impl MergedStates {
     /// Adds the merged ones among the states from `classified` up to `end`.
     pub fn extend(&mut self, pairs: Vec<(u32, u32)>, end: u32) {
+        self.flags.resize(end as usize, false);
+        pairs.iter().for_each(|&(state, _)| self.flags[state as usize] = true);
         self.pairs.extend(pairs);
-        self.classified = end;
+    }
+
+    /// Returns the number of leading states whose view is known.
+    pub fn classified(&self) -> u32 {
+        self.flags.len() as u32
     }
 
     #[inline]
     pub fn contains(&self, state: u32) -> bool {
-        self.representative(state) != state
+        self.flags.get(state as usize).is_some_and(|&is_merged| is_merged)
     }
 
     /// Returns the state that stands for `state`, which may be itself.

@@ -14,6 +14,7 @@ from dscheck.checker.notation.copies import check_live_copies
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, LIVENESS, MONITORED
 from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.values import key, order
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.instances import (
@@ -172,7 +173,7 @@ class CompiledModel(ABC):
             error, leaf = raised, self._intern_error(raised)
         else:
             effects = run.effects()
-            is_predicate = instance.kind in (*PREDICATES, CONTINUATION)
+            is_predicate = instance.kind in (*PREDICATES, CONTINUATION, VIEW)
             leaf = self.encode_result(instance, result) if is_predicate else self.rules.add_outcome(*effects)
         if len(recorder.picks) < len(picks):
             raise hidden_state_error(
@@ -208,7 +209,7 @@ class CompiledModel(ABC):
     ) -> TrackedRun | RefinementRun:
         if instance.step_observations is not None:
             return HalfRun(self.encoding, instance.step_observations, observe, instance.name)
-        if instance.kind in PREDICATES:
+        if instance.kind in PREDICATES or instance.kind == VIEW:
             return ReadOnlyRun(self.encoding, observe, instance.name)
         if instance.kind == "refines":
             return RefinementRun(ReadOnlyRun(self.encoding, observe, instance.name), self._refined.encoding)

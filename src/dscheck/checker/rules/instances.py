@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -22,6 +22,7 @@ from dscheck.checker.notation.properties import (
 )
 from dscheck.checker.notation.run import Disabled, Place
 from dscheck.checker.notation.values import format_value, key
+from dscheck.checker.notation.views import VIEW, evaluate_view
 from dscheck.checker.rules import faults
 from dscheck.checker.rules.networks import Channel, Delivery
 from dscheck.checker.rules.runs.step_run import StepObservations
@@ -73,7 +74,7 @@ class Instance:
     """A method of the model, or a built-in step, with its arguments."""
 
     kind: str
-    """action, receive, fault, refines, SYMMETRY_CHECK, CONTINUATION, or one of PREDICATES."""
+    """action, receive, fault, refines, VIEW, SYMMETRY_CHECK, CONTINUATION, or one of PREDICATES."""
     name: str
     args: tuple[Any, ...]
     source: Callable[..., Any]
@@ -325,6 +326,20 @@ def mapping_instances(model: Model, declared: Declared, spec: Model) -> Iterator
     for args in model.instances_of(declared):
         assign = partial(_assign, model=model, declared=declared, spec=spec, args=args)
         yield Instance("refines", declared.name, args, declared.function, assign)
+
+
+def view_instances(model: Model) -> Iterator[Instance]:
+    """Yield the instances of the views of variables. Each returns a number for its value, and 0 for None."""
+    numbers: dict[Hashable, int] = {None: 0}
+
+    def number_value(run: TrackedRun, declared: Declared, args: tuple[Any, ...]) -> int:
+        return numbers.setdefault(evaluate_view(declared, model, args), len(numbers))
+
+    for declared in model.declared(VIEW):
+        if "messages" not in declared.options:
+            for args in model.instances_of(declared):
+                evaluate = partial(number_value, declared=declared, args=args)
+                yield Instance(VIEW, declared.name, args, declared.function, evaluate)
 
 
 def _evaluate(run: TrackedRun, model: Model, declared: Declared, args: tuple[Any, ...]) -> int:

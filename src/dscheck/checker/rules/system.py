@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from dscheck._compat.catalogue import translate_name
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
+from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -28,6 +29,7 @@ from dscheck.checker.rules.instances import (
     mapping_instances,
     monitor_instances,
     predicate_instances,
+    view_instances,
 )
 from dscheck.checker.rules.reduction.transposition import map_to_abstract
 from dscheck.checker.rules.runs.tracked_run import observe_state
@@ -101,6 +103,12 @@ class System(CompiledModel):
                 "empty sets; declare it as set() there, and add the members in setup"
             )
         self._add(mapping_instances(self.model, declared, self.spec.model))
+
+    def add_view(self) -> list[int]:
+        """Add the trees of the model's @view, unless they exist, and return them."""
+        if not self.trees(VIEW):
+            self._add(view_instances(self.model))
+        return self.trees(VIEW)
 
     def audit(self, sample: int | None = None, seconds: float | None = None) -> int:
         """Re-run stored footprints, all or a sample, to detect hidden state; return how many were run."""

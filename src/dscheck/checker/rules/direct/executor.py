@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 _TIMING_STRIDE: Final = 32
 """One query in this many is timed for the profiler."""
-_NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to"))
+_NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to", "view"))
 
 
 class Executor:

@@ -1,11 +1,17 @@
-"""`Quotient`: the classes of states that have the same @view."""
+"""`Quotient`: the classes of states that have the same @view.
+
+The views of variables have decision trees, like properties. So the engine computes a key for each state, and
+Python only looks it up. Views of messages are the exception: they run for each state.
+"""
 
 from __future__ import annotations
 
+from array import array
 from collections import Counter
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Sequence
+from itertools import chain
 from time import monotonic
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.views import VIEW, evaluate_message_view, evaluate_view, name_views
@@ -15,6 +21,8 @@ from dscheck.checker.rules.slot import Slot, State, number_at
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
+    from contextlib import AbstractContextManager
+
     from dscheck.checker.rules.system import System
 
 
@@ -22,11 +30,11 @@ class Quotient:
     """Computes views, and answers one search's queries about them. The model must have a @view."""
 
     def __init__(self, system: System) -> None:
-        self.representatives: dict[Hashable, int] = {}
-        """The number of the first state with each view."""
         self.merged: list[int] = []
         """The numbers of the states whose view an earlier state has."""
-        self._system, self._bounds = system, system.trees("bound")
+        self._representatives: dict[Hashable, int] = {}
+        """The number of the first state with each key."""
+        self._system, self._bounds, self._trees = system, system.trees("bound"), system.add_view()
         model, layout = system.model, system.model.layout
         self.name = name_views(model)
         of_variables = [declared for declared in model.declared(VIEW) if "messages" not in declared.options]
@@ -41,53 +49,97 @@ class Quotient:
         self._message_slots: list[Slot] = []
         """The slots of the network, if the view covers messages."""
 
-    def merge(self, first: int, states: list[list[int]]) -> list[tuple[int, int]]:
+    # -- queries of the engine
+
+    def list_hidden_slots(self) -> list[int]:
+        """Return the slots to leave out of the engine's keys. The view of a message may read any slot."""
+        self._classify_new_slots()
+        return [] if self._covers_messages else sorted(set(range(self._slot_count)) - set(self._kept_slots))
+
+    def merge(self, first: int, keys: Sequence[bytes | None]) -> list[tuple[int, int]]:
         """Take the states from number `first` on; return (state, representative) for the merged ones."""
         system, started = self._system, monotonic()
         try:
+            if not self._covers_messages:
+                return self._merge(first, keys)
+            system.python_calls += len(keys)
             with system.profiler.tallies[self.name]:
                 if system.surroundings is None:
-                    return self._merge(first, states)
-                return system.surroundings.watch(None, self._merge, first, states)
+                    return self._merge(first, self._complete_keys(keys))
+                return self._merge(first, system.surroundings.watch(None, self._complete_keys, keys))
         finally:
-            system.python_calls += len(states)
             system.python_seconds += monotonic() - started
 
-    def _merge(self, first: int, states: list[list[int]]) -> list[tuple[int, int]]:
-        pairs = []
-        for number, state in enumerate(states, first):
-            if not self.is_within_bounds(state):
-                continue  # it is not expanded, so it cannot stand for others
-            representative = self.representatives.setdefault(self.view_of(state), number)
-            if representative != number:
-                pairs.append((number, representative))
-                self.merged.append(number)
+    def _merge(self, first: int, keys: Sequence[Hashable]) -> list[tuple[int, int]]:
+        find = self._representatives.setdefault
+        pairs = [
+            (number, representative)
+            for number, key in enumerate(keys, first)
+            if key is not None and (representative := find(key, number)) != number
+        ]
+        self.merged += [number for number, _ in pairs]
+        if first == 0 and self._representatives and self._is_constant and self.is_always_none:
+            raise ModelError(
+                f"{self.name} reads no variable and returns None; return what identifies a state"
+            )
         return pairs
+
+    def _complete_keys(self, keys: Sequence[bytes | None]) -> list[Hashable]:
+        """Take keys without hidden slots, and return those with the views of the messages."""
+        completed: list[Hashable] = []
+        for key in keys:
+            if key is None:
+                completed.append(None)
+                continue
+            numbers = array("I", key)
+            results, cells = numbers[: len(self._trees)], numbers[len(self._trees) :]
+            state = [0] * self._system.rules.slot_count()
+            for slot, number in zip(cells[::2], cells[1::2], strict=True):
+                state[slot] = number
+            completed.append(self._build_key(results, state))
+        return completed
+
+    # -- views of single states
+
+    @property
+    def _is_constant(self) -> bool:
+        return all(self._system.direct.policy.method_of(tree).needs_observation for tree in self._trees)
 
     @property
     def is_always_none(self) -> bool:
         """Whether the views of variables have returned nothing but None, as without a `return`."""
-        views = cast("Iterable[tuple[tuple[Hashable, ...], ...]]", self.representatives)
-        return bool(self._parts) and all(part is None for parts, _, _ in views for part in parts)
+        all_none = array("I", [0] * len(self._trees)).tobytes()
+        keys = (key[0] if isinstance(key, tuple) else key for key in self._representatives)
+        return bool(all_none) and all(isinstance(key, bytes) and key.startswith(all_none) for key in keys)
 
     def is_within_bounds(self, state: State) -> bool:
         return all(self._system.run(tree, observe_state(state), ()).result for tree in self._bounds)
 
+    def find_representative(self, state: State) -> int | None:
+        """Return the number of the first state of the search that has the same view, if there is one."""
+        results = [self._system.run(tree, observe_state(state), ()).leaf for tree in self._trees]
+        return self._representatives.get(self._build_key(results, state))
+
     def view_of(self, state: State) -> tuple[Hashable, tuple[tuple[int, int], ...], Hashable]:
         """Return the variables' views, the (slot, value) pairs that are kept, and the messages' views."""
-        system = self._system
+        with self._system.model.layout.lock, self._reading(state):
+            parts = [evaluate_view(declared, self._system.model, args) for declared, args in self._parts]
+        return tuple(parts), tuple(self._list_kept(state)), self._view_messages(state)
+
+    def _build_key(self, results: Sequence[int], state: State) -> Hashable:
+        """Return the key that the engine would build, with the views of the messages if there are any."""
+        key = array("I", chain(results, *self._list_kept(state))).tobytes()
+        return (key, self._view_messages(state)) if self._covers_messages else key
+
+    def _list_kept(self, state: State) -> list[tuple[int, int]]:
         self._classify_new_slots()
+        return [(slot, number) for slot in self._kept_slots if (number := number_at(state, slot))]
+
+    def _reading(self, state: State) -> AbstractContextManager[object]:
+        system = self._system
         run = ReadOnlyRun(system.encoding, observe_state(state), self.name)
         run.cached = system.surroundings.cached if system.surroundings else None
-        with system.model.layout.lock, running(run):
-            parts = [evaluate_view(declared, system.model, args) for declared, args in self._parts]
-            messages = self._view_messages(state) if self._covers_messages else None
-        if parts and not run.path and all(part is None for part in parts):
-            raise ModelError(
-                f"{self.name} reads no variable and returns None; return what identifies a state"
-            )
-        kept = [(slot, number) for slot in self._kept_slots if (number := number_at(state, slot))]
-        return tuple(parts), tuple(kept), messages
+        return running(run)
 
     def _classify_new_slots(self) -> None:
         encoding = self._system.encoding
@@ -103,15 +155,18 @@ class Quotient:
 
     def _view_messages(self, state: State) -> Hashable:
         """Return the views of the messages in flight, with their copies and their order in FIFO channels."""
+        if not self._covers_messages:
+            return None
         model = self._system.model
         copies: Counter[Hashable] = Counter()
-        for slot in self._message_slots:
-            if not (number := number_at(state, slot.number)):
-                continue
-            if model.network == "fifo":
-                views = (evaluate_message_view(model, message) for message in slot.values[number])
-                copies[tuple(view for view in views if view is not None) or None] += 1
-            else:
-                copies[evaluate_message_view(model, slot.place.key)] += slot.values[number]  # type: ignore[arg-type]
+        with model.layout.lock, self._reading(state):
+            for slot in self._message_slots:
+                if not (number := number_at(state, slot.number)):
+                    continue
+                if model.network == "fifo":
+                    views = (evaluate_message_view(model, message) for message in slot.values[number])
+                    copies[tuple(view for view in views if view is not None) or None] += 1
+                else:
+                    copies[evaluate_message_view(model, slot.place.key)] += slot.values[number]  # type: ignore[arg-type]
         del copies[None]  # the messages that their view hides, and the channels with only such messages
         return frozenset(copies if model.network == "persistent" else copies.items())

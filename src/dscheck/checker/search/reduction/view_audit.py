@@ -169,7 +169,7 @@ class ViewAudit:
 
     def _compare(self, state: State) -> Doubt | None:
         system, quotient = self._system, self._quotient
-        number = quotient.representatives.get(quotient.view_of(state))
+        number = quotient.find_representative(state)
         if number is None or not quotient.is_within_bounds(state):
             return None
         first = self._search.state(number)
