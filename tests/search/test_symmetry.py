@@ -26,7 +26,8 @@ from dscheck import (
     sometimes,
     var,
 )
-from dscheck.checker.search.reduction import symmetry
+from dscheck.checker.rules.reduction import permutations
+from dscheck.checker.search.reduction import sampled_states, symmetry
 from dscheck.checker.search.reduction.symmetry import NotSymmetric, SymmetryReduction
 from dscheck.models.commit.two_phase_commit import TwoPhaseCommit
 from dscheck.models.registers.abd_register import AbdRegister
@@ -319,8 +320,9 @@ def test_wrong_guess_continues_the_unreduced_search(
     with patch.object(SymmetryReduction, "accept_or_refine", autospec=True, side_effect=refine) as attempts:
         guessed = explore(Relay(fair=fair), disk=tmp_path if on_disk else None)
     assert get_refusal(guessed).startswith("run(r")
-    paused, reduced, finished = (call.args[2] for call in attempts.call_args_list)
-    assert paused is finished is not reduced
+    paused, *reduced, finished = (call.args[2] for call in attempts.call_args_list)
+    assert paused is finished
+    assert len(reduced) == (0 if fair == 1 else 1)  # an asymmetry before the pause needs no attempt
     for name in ("verdict", "levels", "transitions", "actions", "goals"):
         assert getattr(guessed, name) == getattr(full, name)
     assert guessed.python_calls <= full.python_calls + 6  # on permuted states
@@ -335,3 +337,49 @@ def test_smaller_classes_keep_the_footprints_if_enough_permutations_remain(
     assert reduced.symmetry is not None
     assert reduced.symmetry.classes == (("r2", "r3", "r4"),)
     assert reduced.python_calls <= full.python_calls + 6
+
+
+class Line(Model):
+    """Runners join a list, each only after the runners before it."""
+
+    order: tuple[Runner, ...] = var(())
+    ticks: int = var(0)
+
+    def setup(self) -> None:
+        self.team = self.make(Runner, 5, "r")
+
+    @action
+    def join(self, r: Runner) -> None:
+        require(len(self.order) == self.team.index(r))
+        self.order += (r,)
+
+    @action
+    def tick(self) -> None:
+        require(self.ticks < 9)
+        self.ticks += 1
+
+
+@pytest.mark.parametrize("has_checkpoint", [False, True])
+def test_stored_states_refute_a_guess_before_any_table_is_built(
+    has_checkpoint: bool, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 30)
+    monkeypatch.delattr(permutations, "PermutationTables")
+    result = explore(Line(), checkpoint=tmp_path if has_checkpoint else None)
+    assert result.states == 60
+    assert get_refusal(result) == "join(r1) has no counterpart when r1 and r2 are swapped, at the start"
+
+
+def test_the_images_of_the_known_values_have_a_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 30)
+    monkeypatch.setattr(symmetry, "MIN_RESUMED_STATES", 30)
+    monkeypatch.setattr(sampled_states, "SAMPLE_SIZE", 0)
+    monkeypatch.setattr(permutations, "MAX_EXTRA_VALUES", 10)
+    _, guessed = compare_with_full_search(Line)
+    assert get_refusal(guessed) == "permuting the nodes gives too many values that the search has not seen"
+
+
+def test_a_small_search_makes_no_guess(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 100)
+    monkeypatch.delattr(symmetry, "Transposition")
+    assert explore(Line()).states == 60

@@ -114,6 +114,9 @@ class Numbering:
             self.values.append(value)
         return number
 
+    def find(self, value: Hashable) -> int | None:
+        return self._numbers.get(key(value))
+
 
 class View:
     """A function of one slot's value, which is observed instead of the value."""
@@ -171,6 +174,11 @@ class Slot:
         number = self._numbering.number(value)
         self.grow()
         return number
+
+    def find(self, value: Hashable) -> int | None:
+        """Return the number of a value; None if the slot has never had it."""
+        assert isinstance(self._numbering, Numbering), "the values of a monitor are not looked up"
+        return self._numbering.find(value)
 
     def numbers_of(self, values: Sequence[Hashable]) -> list[int]:
         """Return the numbers of several values, and report the new ones at once."""

@@ -184,8 +184,8 @@ class Exploration:
                     from dscheck.checker.search.temporal.formulas import classify_formulas
 
                     self._refutable_formulas, self._safety_formulas = classify_formulas(self._system)
-                self._reduction = SymmetryReduction(self._system, self._request)
-                self._reduction.can_pause = self._checkpoint is None and self._pool is None
+                can_pause = self._checkpoint is None and self._pool is None
+                self._reduction = SymmetryReduction(self._system, self._request, can_pause=can_pause)
                 if self._checkpoint is not None and self._checkpoint.symmetry_classes is not None:
                     self._reduction.restore(self._system, self._checkpoint.symmetry_classes)
                 while report is None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
 from itertools import chain, pairwise, repeat
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from dscheck.checker.notation.run import Collection
 from dscheck.checker.notation.values import key
@@ -17,6 +17,13 @@ from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, T
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.compiled_model import CompiledModel
+
+MAX_EXTRA_VALUES: Final = 1_000
+"""With a budget, the first update may double the known values, and add this many more.
+
+In a symmetric model, only the newest values lack images. In another, each value may have hundreds. Later
+updates need no limit: they extend states whose symmetry the engine has checked.
+"""
 
 _Images = list[tuple[list[tuple[int, int]], list[int], list[int]]]
 """For each transposition: the images of new values, trees and sets."""
@@ -40,6 +47,8 @@ class PermutationTables:
         self._slot_images: list[dict[int, int]] = [{} for _ in self._transpositions]
         self._checked_sizes: dict[Collection, int] = {}
         """The number of members of each filtered set whose images have been checked."""
+        known = system.encoding.slots.count_values()
+        self._max_values = None if max_compared is None else 2 * known + MAX_EXTRA_VALUES
         system.rules.enable_symmetry([len(atoms) for atoms in classes], max_compared)
 
     def update(self) -> None:
@@ -47,7 +56,9 @@ class PermutationTables:
         cells: list[tuple[int, int]] = []  # the slot and number of each new value
         images: _Images = [([], [], []) for _ in self._transpositions]
         while self._add_new_items(cells, images):
-            pass
+            if self._max_values is not None and self._system.encoding.slots.count_values() > self._max_values:
+                raise NotPermutable("permuting the nodes gives too many values that the search has not seen")
+        self._max_values = None
         _, tree_images, set_images = images[0]  # all transpositions have the same new items
         if cells or tree_images or set_images:
             self._check_filtered_sets(cells, images)

@@ -1,7 +1,8 @@
 """Symmetry reduction: classes of interchangeable nodes are guessed from the initial states.
 
-The search verifies the guess as it goes. If it finds an asymmetry, it restarts with smaller classes, or
-continues the unreduced search that it had paused.
+An automatic guess is first tested on a few states of the unreduced search. The reduced search then verifies
+it as it goes. If it finds an asymmetry, it restarts with smaller classes, or continues the unreduced search
+that it had paused.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Search
     from dscheck.checker.notation.model import Model
     from dscheck.checker.rules.system import System
+    from dscheck.checker.search.reduction.sampled_states import SampledStates
     from dscheck.checker.search.request import Request
 
 R = TypeVar("R")
@@ -84,29 +86,27 @@ class NotSymmetric(DscheckError):  # noqa: N818 - an asymmetric model is not wro
 class SymmetryReduction:
     """The symmetry classes of one search, refined whenever the search finds an asymmetry."""
 
-    def __init__(self, system: System, request: Request) -> None:
+    def __init__(self, system: System, request: Request, *, can_pause: bool) -> None:
         self.classes: Classes = []
         """The current guess at the classes of interchangeable nodes."""
-        self._deferred: Classes = []
-        """The classes to use once the search exceeds `state_threshold`."""
+        self._is_deferred = False
+        """Whether the classes are guessed once the search exceeds `state_threshold`."""
         self._is_required = request.symmetry == "on"
         self._refused: list[str] = []
-        self.can_pause = False
+        self.can_pause = can_pause
         """Whether the search pauses at `state_threshold`, instead of ending there."""
         self.paused: Search | None = None
         """The unreduced search, which continues if the guess is wrong."""
         self.has_failed = False
         """Whether an error may have left the system unusable."""
         self._obstacle = obstacle = _find_obstacle(system.model, request)
-        if request.symmetry == "off":
-            return
-        candidates = [] if obstacle else _limit_classes(_find_initial_classes(system))
         if self._is_required:
-            self.classes = candidates
-            if not candidates:
+            self.classes = [] if obstacle else _limit_classes(_find_initial_classes(system))
+            if not self.classes:
                 self._refuse(obstacle or "no two nodes are symmetric in the initial states")
-        elif _count_permutations(candidates) >= MIN_PERMUTATIONS:
-            self._deferred = candidates
+        elif request.symmetry == "auto" and not obstacle:
+            # Most searches end before the threshold. But one that cannot pause must not end there in vain.
+            self._is_deferred = can_pause or bool(_guess_classes(system))
 
     @property
     def saved_form(self) -> dict[str, Any]:
@@ -126,12 +126,12 @@ class SymmetryReduction:
         atoms = {str(atom): atom for members in _find_initial_classes(system) for atom in members}
         classes = [[atoms[name] for name in members if name in atoms] for members in saved["classes"]]
         self.classes = [members for members in classes if len(members) > 1]
-        self._refused, self._deferred = saved["refused"], []
+        self._refused, self._is_deferred = saved["refused"], False
 
     @property
     def state_threshold(self) -> int | None:
         """The number of states after which the search restarts with reduction; None if it does not."""
-        return AUTO_THRESHOLD_STATES if self._deferred else None
+        return AUTO_THRESHOLD_STATES if self._is_deferred else None
 
     @property
     def max_comparisons(self) -> int | None:
@@ -162,12 +162,11 @@ class SymmetryReduction:
         """Return the report, or None if the search must restart because the classes have changed."""
         if not isinstance(report, Report):
             return report
-        if self._deferred and report.stop == "states":
-            self.classes, self._deferred = self._deferred, []
-            if costly := system.direct.policy.list_costly(report.states):
-                self.classes = []
-                self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
-            self.paused = search if self.can_pause and report.states >= MIN_RESUMED_STATES else None
+        if self._is_deferred and report.stop == "states":
+            assert search is not None
+            self._is_deferred = False
+            self.paused = search if report.is_paused and sum(report.stored) >= MIN_RESUMED_STATES else None
+            self.classes = self._choose_classes(system, search, report)
             return None
         match report.finding:
             case "unlike", check, _:  # the engine has found an asymmetry
@@ -176,6 +175,36 @@ class SymmetryReduction:
                 self._refine(system, search, report, tree)
                 return None
         return report
+
+    def _choose_classes(self, system: System, search: Search, report: Report) -> Classes:
+        """Return the classes that are worth an attempt, given the unreduced search so far."""
+        if not (classes := _guess_classes(system)):
+            return []
+        if costly := system.direct.policy.list_costly(report.states):
+            self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
+            return []
+        from dscheck.checker.search.reduction.sampled_states import SampledStates
+
+        sample = SampledStates(system.encoding, search, report)
+        remaining = [part for members in classes for part in self._split_by_sample(system, sample, members)]
+        return remaining if _count_permutations(remaining) >= MIN_PERMUTATIONS else []
+
+    def _split_by_sample(self, system: System, sample: SampledStates, members: list[Atom]) -> Classes:
+        """Split a class into the parts that the sample does not refute, and note one reason."""
+        reasons = []
+
+        def can_swap(first: Atom, second: Atom) -> bool:
+            if (path := sample.find_asymmetric_path(first, second)) is None:
+                return True
+            tree, _, _ = path[-1]
+            step = system.instances[tree].label() if len(path) > 1 else "an initial state"
+            swap = _describe_permutation([(first, second), (second, first)])
+            reasons.append(f"{step} has no counterpart {swap}, {_describe_depth(len(path) - 2)}")
+            return False
+
+        parts = _split_classes([members], can_swap)
+        self._refused += reasons[:1]
+        return parts
 
     def _refine(self, system: System, search: Search, report: Report, tree: int) -> None:
         """Split the classes, because `tree` is not symmetric in the last state of the report's trace."""
@@ -192,8 +221,7 @@ class SymmetryReduction:
         is_worth_restart = self.paused is None or _count_permutations(remaining) >= MIN_PERMUTATIONS
         self.classes = remaining if is_worth_restart else []
         label, other_label = system.instances[tree].label(), system.instances[counterpart].label()
-        steps = len(report.trace) - 1
-        after = f"after {plural(steps, 'step')}" if steps else "at the start"
+        after = _describe_depth(len(report.trace) - 1)
         permutation = _describe_permutation([(nodes[index], nodes[to]) for index, to in moved])
         self._refuse(f"{label} differs from {other_label} {permutation}, {after}")
 
@@ -204,6 +232,10 @@ class SymmetryReduction:
         classes = tuple(tuple(str(node) for node in members) for members in self.classes)
         visited = sum(report.stored) if isinstance(report, Report) else 0
         return SymmetryStats(classes, visited, tuple(self._refused))
+
+
+def _describe_depth(steps: int) -> str:
+    return f"after {plural(steps, 'step')}" if steps > 0 else "at the start"
 
 
 def _describe_permutation(moved: Sequence[tuple[Atom, Atom]]) -> str:
@@ -240,6 +272,12 @@ def list_unsupported(model: Model) -> Iterator[Declared]:
         is_common_goal = declared.kind == "recoverable" and not any(model.instances_of(declared))
         if declared.kind not in _SUPPORTED_KINDS and not is_common_goal:
             yield declared
+
+
+def _guess_classes(system: System) -> Classes:
+    """Return the classes that the initial states suggest, if they have enough permutations."""
+    classes = _limit_classes(_find_initial_classes(system))
+    return classes if _count_permutations(classes) >= MIN_PERMUTATIONS else []
 
 
 def _find_initial_classes(system: System) -> Classes:
@@ -280,13 +318,14 @@ class _InitialStates:
         atoms = map_to_abstract((first, second), self._concrete, self._encoding.model)
         permutation = Transposition(self._encoding, *atoms)
         try:
-            return self._keys == {
+            return all(
                 frozenset(
                     (permutation.map_place(place), key(permutation.map_content(place, value)))
                     for place, value in state
                 )
+                in self._keys
                 for state in self._states
-            }
+            )
         except NotPermutable:
             return False
 

@@ -1,0 +1,59 @@
+"""A cheap test of a guess at symmetry, on the states that an unreduced search has found.
+
+If two nodes are interchangeable, swapping them in a reachable state gives a state of the same depth. So in a
+level that is complete, that state is stored too. The test runs no method and adds no value to the encoding.
+It can only refute a guess; the reduced search proves the ones that pass.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition
+
+if TYPE_CHECKING:
+    from dscheck._engine import Report, Search
+    from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.encoding import Encoding
+    from dscheck.checker.rules.slot import State
+
+SAMPLE_SIZE: Final = 8
+
+
+class SampledStates:
+    """Evenly spaced states of the complete levels of a search that has stopped."""
+
+    def __init__(self, encoding: Encoding, search: Search, report: Report) -> None:
+        self._encoding, self._search = encoding, search
+        complete = sum(report.stored[:-1])
+        numbers = ((complete - 1) * part // SAMPLE_SIZE for part in range(SAMPLE_SIZE, 0, -1))
+        self._states = {number: search.state(number) for number in numbers if number > 0}
+
+    def find_asymmetric_path(self, first: Atom, second: Atom) -> list[EngineStep] | None:
+        """Return a path whose last step has no counterpart when two atoms are swapped; None if none is found."""
+        swap = Transposition(self._encoding, first, second)
+        try:
+            for number, state in self._states.items():
+                if not self._has_image(swap, state):
+                    path = self._search.path(number)
+                    has_image = [self._has_image(swap, after) for _, _, after in path]
+                    return path[: has_image.index(False) + 1]
+        except NotPermutable:
+            pass  # the permutation tables report it
+        return None
+
+    def _has_image(self, swap: Transposition, state: State) -> bool:
+        slots = self._encoding.slots
+        image = [0] * len(slots.all())
+        for slot, number in zip(slots.all(), state, strict=False):
+            if not number:
+                continue
+            value = slot.values[number]
+            place, content = swap.map_place(slot.place), swap.map_content(slot.place, value)
+            if place is slot.place and content is value:
+                image[slot.number] = number
+            elif slots.has(place) and (found := slots[place].find(content)) is not None:
+                image[slots[place].number] = found
+            else:
+                return False
+        return self._search.may_contain(image)
