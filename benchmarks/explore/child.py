@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict
 
 if TYPE_CHECKING:
-    from dscheck import Result
+    from dscheck import Model, Result
 
 
 class Job(TypedDict):
@@ -25,7 +25,7 @@ class Job(TypedDict):
     """Module and class: "raft:Raft" in the catalogue, or "benchmarks.explore.models.small_raft:SmallRaft"."""
     params: dict[str, int]
     options: dict[str, Any]
-    """Further arguments of `dscheck.explore`; symmetry is off unless they turn it on."""
+    """Further arguments of `dscheck.explore`."""
 
 
 def count_visited(result: Result) -> int:
@@ -33,15 +33,22 @@ def count_visited(result: Result) -> int:
     return result.states if result.symmetry is None else result.symmetry.visited
 
 
-def _search(job: Job) -> dict[str, int | None]:
-    """Run the search. Only the child imports dscheck (see `process.Cost.peak`)."""
-    from dscheck import Verdict, explore, models
+def build_model(job: Job) -> Model:
+    from dscheck import models
 
     module_name, _, name = job["model"].partition(":")
     module = import_module(module_name) if "." in module_name else models.module(module_name)
-    model = getattr(module, name)(**job["params"])
+    model: Model = getattr(module, name)(**job["params"])
+    return model
+
+
+def _search(job: Job) -> dict[str, int | None]:
+    """Run the search. Only the child imports dscheck (see `process.Cost.peak`)."""
+    from dscheck import Verdict, explore
+
+    model = build_model(job)
     before = read_resident_bytes()
-    result = explore(model, **{"symmetry": "off", **job["options"]})
+    result = explore(model, **job["options"])
     if result.verdict is not Verdict.HOLDS:
         sys.exit(f"unexpected verdict: {result.sentence()}")
     return {

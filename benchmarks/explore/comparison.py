@@ -34,7 +34,7 @@ class Checker:
     states: int | None = None
     """The expected number of states, if it differs between checkers."""
     reduces: bool = False
-    """Whether it may visit fewer states than it reports. If so, its name must show that."""
+    """Whether it may visit fewer states than it reports. The report then gives both numbers."""
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from benchmarks.explore import promela
@@ -17,6 +17,8 @@ class Promela:
     text: str
     longest: int
     """An upper bound on the length of a cycle-free path."""
+    stored_with_reduction: int | None = None
+    """If SPIN is to use partial-order reduction: about the number of states that it then stores."""
 
 
 @dataclass(frozen=True)
@@ -91,6 +93,19 @@ def ring_election(nodes: int) -> Space:
         stateright=("ring_election", str(nodes)),
         promela=Promela(promela.text("ring_election", nodes), nodes + bids + nodes),
         tla=Tla("ring_election", params),
+    )
+
+
+def ring_of_processes(nodes: int) -> Space:
+    """Return the ring election in the form that suits SPIN's partial-order reduction."""
+    ring = ring_election(nodes)
+    return replace(
+        ring,
+        name=f"ring_of_processes-{nodes}",
+        job=f"{nodes} stations, FIFO links: the invariant `one_leader`, without visiting every state",
+        promela=Promela(promela.text("ring_of_processes", nodes), 4 * nodes * nodes, 2**nodes * 2 * nodes),
+        unequal="SPIN uses partial-order reduction, with one process for each station",
+        dscheck_states=ring.states,
     )
 
 

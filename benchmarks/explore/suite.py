@@ -13,6 +13,7 @@ from typing import Final
 from benchmarks.explore import spaces
 from benchmarks.explore.child import Job
 from benchmarks.explore.comparison import Checker, Comparison, SearchStats
+from benchmarks.explore.peers import spin
 from benchmarks.explore.peers.peer import Peer
 from benchmarks.process import BenchmarkError
 
@@ -21,11 +22,13 @@ RAFT_DEPTH: Final = 16
 RAFT_OF_FIVE_DEPTH: Final = 15
 """The sizes that the targets refer to."""
 
-ONE_WORKER: Final = "dscheck, 1 worker"
-TWO_WORKERS: Final = "dscheck, 2 workers"
-TWO_PROCESSES: Final = "dscheck, 2 processes of 1 worker"
-WITH_SYMMETRY: Final = "dscheck, 1 worker, with symmetry"
-WITH_REFINEMENT: Final = "dscheck, 1 worker, with the refinement"
+DEFAULTS: Final = "dscheck, 1 worker, default options"
+"""It uses symmetry reduction where it can. The other explicit searches visit every state."""
+ONE_WORKER: Final = "dscheck, 1 worker, no symmetry"
+TWO_WORKERS: Final = "  with 2 workers"
+TWO_PROCESSES: Final = "  in 2 processes at once"
+WITH_REFINEMENT: Final = "  with the refinement"
+SYMBOLIC: Final = "dscheck, symbolic engine"
 COMMAND: Final = "dscheck explore"
 
 FULL: Final = (
@@ -51,8 +54,10 @@ QUICK: Final = (
 def suite(quick: bool, only: Sequence[str], peers: Sequence[Peer]) -> Iterator[Comparison]:
     """Yield the comparisons whose names start with one of `only`. Their checkers are built lazily."""
     depth, of_five = (12, 9) if quick else (RAFT_DEPTH, RAFT_OF_FIVE_DEPTH)
+    ring = spaces.ring_of_processes(8 if quick else 10)
     factories: dict[str, Callable[[], Comparison]] = {
         **{space.name: partial(compare_on, space, peers) for space in (QUICK if quick else FULL)},
+        ring.name: partial(compare_reductions, ring, peers),
         f"raft-{depth}": partial(raft, f"raft-{depth}", depth, nodes=3, terms=2),
         f"raft_of_five-{of_five}": partial(raft, f"raft_of_five-{of_five}", of_five, nodes=5, terms=1),
         "tiny": tiny,
@@ -77,7 +82,7 @@ def make_checker(name: str, job: Job, uncounted: int = 0, states: int | None = N
         return replace(facts, states=facts.states - uncounted, transitions=transitions, visited=visited)
 
     command = [sys.executable, "-m", "benchmarks.explore.child", json.dumps(job)]
-    return Checker(name, command, read, states, reduces=job["options"].get("symmetry") == "on")
+    return Checker(name, command, read, states, reduces=job["options"].get("symmetry") != "off")
 
 
 def compare_on(space: spaces.Space, peers: Sequence[Peer]) -> Comparison:
@@ -96,26 +101,30 @@ def compare_on(space: spaces.Space, peers: Sequence[Peer]) -> Comparison:
     )
 
 
-def _iter_dscheck_checkers(space: spaces.Space) -> Iterator[Checker]:
-    def search(name: str, workers: int, *more: str, symmetry: str = "off") -> Checker:
-        properties = [*space.dscheck_job["options"]["properties"], *more]
-        job: Job = {
-            **space.dscheck_job,
-            "options": {"workers": workers, "properties": properties, "symmetry": symmetry},
-        }
-        return make_checker(name, job, space.uncounted, space.dscheck_states)
+def compare_reductions(space: spaces.Space, peers: Sequence[Peer]) -> Comparison:
+    """Return a comparison of SPIN's partial-order reduction with the symbolic engine."""
+    comparison = compare_on(space, [peer for peer in peers if peer.name == spin.NAME])
+    checkers = [checker for checker in comparison.checkers if checker.name in (spin.NAME, DEFAULTS)]
+    return replace(comparison, checkers=[*checkers, _search(space, SYMBOLIC, engine="symbolic")])
 
-    yield search(ONE_WORKER, 1)
-    yield search(TWO_WORKERS, 2)
+
+def _search(space: spaces.Space, name: str, **options: object) -> Checker:
+    job: Job = {**space.dscheck_job, "options": {**space.dscheck_job["options"], "workers": 1, **options}}
+    return make_checker(name, job, space.uncounted, space.dscheck_states)
+
+
+def _iter_dscheck_checkers(space: spaces.Space) -> Iterator[Checker]:
+    yield _search(space, DEFAULTS)
+    yield _search(space, ONE_WORKER, symmetry="off")
+    yield _search(space, TWO_WORKERS, symmetry="off", workers=2)
     if space.name.startswith("two_phase_commit"):
-        yield search(WITH_REFINEMENT, 1, "transaction_commit")
-        yield search(WITH_SYMMETRY, 1, symmetry="on")
+        yield _search(space, WITH_REFINEMENT, symmetry="off", properties=["consistent", "transaction_commit"])
 
 
 def raft(name: str, depth: int, *, nodes: int, terms: int) -> Comparison:
     """Return a depth-bounded search of Raft with all its properties."""
     params = {"nodes": nodes, "terms": terms, "requests": 1, "crashes": 0, "losses": 0}
-    options = {ONE_WORKER: (1, "off"), TWO_WORKERS: (2, "off"), WITH_SYMMETRY: (1, "on")}
+    options = {DEFAULTS: (1, "auto"), ONE_WORKER: (1, "off"), TWO_WORKERS: (2, "off")}
     checkers = [
         make_checker(
             label,
@@ -127,7 +136,7 @@ def raft(name: str, depth: int, *, nodes: int, terms: int) -> Comparison:
         )
         for label, (workers, symmetry) in options.items()
     ]
-    checkers.append(run_twice_at_once(checkers[0]))
+    checkers.append(run_twice_at_once(checkers[1]))
     params_text = ", ".join(f"{name} {value}" for name, value in params.items())
     return Comparison(name, f"{params_text}: all properties, {depth} steps deep", checkers)
 

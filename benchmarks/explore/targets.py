@@ -11,6 +11,7 @@ from benchmarks.explore.peers import spin, stateright
 from benchmarks.explore.suite import (
     COMMAND,
     COMMIT_NODES,
+    DEFAULTS,
     FULL,
     ONE_WORKER,
     RAFT_DEPTH,
@@ -18,7 +19,6 @@ from benchmarks.explore.suite import (
     TWO_PROCESSES,
     TWO_WORKERS,
     WITH_REFINEMENT,
-    WITH_SYMMETRY,
 )
 
 Results = Mapping[str, CheckerResult]
@@ -59,7 +59,7 @@ def _time_relative_to_best_peer(results: Results) -> float | None:
     peers = (spin.NAME, stateright.ONE_THREAD)
     if not all(peer in results for peer in peers):
         return None
-    return results[ONE_WORKER].cpu / min(results[peer].cpu for peer in peers)
+    return results[DEFAULTS].cpu / min(results[peer].cpu for peer in peers)
 
 
 def _cost_of_refinement(results: Results) -> float:
@@ -76,7 +76,7 @@ def _share_of_possible_speed_up(results: Results) -> float:
 
 
 def _gain_by_symmetry(results: Results) -> float:
-    return results[ONE_WORKER].cpu / results[WITH_SYMMETRY].cpu
+    return results[ONE_WORKER].cpu / results[DEFAULTS].cpu
 
 
 _TWO_PHASE: Final = f"two_phase_commit-{COMMIT_NODES}"
@@ -84,11 +84,11 @@ _RAFT: Final = f"raft-{RAFT_DEPTH}"
 _RAFT_OF_FIVE: Final = f"raft_of_five-{RAFT_OF_FIVE_DEPTH}"
 
 TARGETS: Final = (
-    Target(_TWO_PHASE, "CPU time / SPIN's (the aim is 0.25)", 0.4, _time_relative_to_spin, "{:.2f}"),
+    Target(_TWO_PHASE, "no symmetry / SPIN (the aim is 0.25)", 0.4, _time_relative_to_spin, "{:.2f}"),
     Target(_TWO_PHASE, "memory per state", 16, lambda s: s[ONE_WORKER].bytes_per_state, "{:.1f} B"),
     Target(_TWO_PHASE, "with the refinement / without", 2, _cost_of_refinement, "{:.1f}"),
     *(
-        Target(space.name, "CPU time / the best peer's", 0.5, _time_relative_to_best_peer, "{:.2f}")
+        Target(space.name, "default options / the best peer", 0.4, _time_relative_to_best_peer, "{:.2f}")
         for space in FULL
         if space.states > 1_000_000
     ),

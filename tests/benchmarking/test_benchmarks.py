@@ -151,10 +151,10 @@ def test_missing_checkers_are_reported(tmp_path: Path, monkeypatch: pytest.Monke
     peers = [Spin(tmp_path), Stateright(), Tlc(tmp_path, None)]
     comparison = suite.compare_on(spaces.two_phase_commit(3), peers)
     assert [tool.name for tool in comparison.checkers] == [
+        suite.DEFAULTS,
         suite.ONE_WORKER,
         suite.TWO_WORKERS,
         suite.WITH_REFINEMENT,
-        suite.WITH_SYMMETRY,
     ]
     assert comparison.absent == [
         "SPIN skipped: no spin and no cc on the PATH",
@@ -272,7 +272,7 @@ def test_different_work_is_not_compared() -> None:
 
 
 @pytest.mark.exhaustive
-def test_only_the_symmetry_row_visits_fewer_states() -> None:
+def test_only_the_row_of_default_options_visits_fewer_states() -> None:
     """Seven resource managers have more states than dscheck's default visits before it turns symmetry on."""
     from benchmarks.explore import report, spaces, suite
     from benchmarks.explore.comparison import run_comparison
@@ -281,19 +281,17 @@ def test_only_the_symmetry_row_visits_fewer_states() -> None:
     comparison = replace(
         comparison,
         checkers=[
-            checker
-            for checker in comparison.checkers
-            if checker.name in (suite.ONE_WORKER, suite.WITH_SYMMETRY)
+            checker for checker in comparison.checkers if checker.name in (suite.ONE_WORKER, suite.DEFAULTS)
         ],
     )
-    plain, reduced = results = run_comparison(comparison, 1, ignore_progress)
+    reduced, plain = results = run_comparison(comparison, 1, ignore_progress)
     assert plain.facts.visited == plain.facts.states == reduced.facts.states == 296_448
     assert reduced.facts.visited < 10_000
     printed = list(
         report.format_report(report.describe_environment([]), 1, [report.Outcome(comparison, results)])
     )
     assert [line for line in printed if "reduced:" in line] == [
-        f"  reduced: {suite.WITH_SYMMETRY} visited {reduced.facts.visited:,} of these states"
+        f"  reduced: {suite.DEFAULTS} visited {reduced.facts.visited:,} of these states"
     ]
 
 
@@ -303,14 +301,37 @@ def test_an_undeclared_reduction_fails_the_run() -> None:
     from benchmarks.explore.comparison import run_comparison
     from benchmarks.process import BenchmarkError
 
-    comparison = suite.compare_on(spaces.two_phase_commit(3), [])
+    comparison = suite.compare_on(spaces.two_phase_commit(7), [])
     undeclared = [
-        replace(checker, reduces=False)
-        for checker in comparison.checkers
-        if checker.name == suite.WITH_SYMMETRY
+        replace(checker, reduces=False) for checker in comparison.checkers if checker.name == suite.DEFAULTS
     ]
-    with pytest.raises(BenchmarkError, match=r"reports 288 states but visited \d\d: a reduction is on"):
+    with pytest.raises(BenchmarkError, match=r"reports 296,448 states but visited [\d,]+: a reduction is on"):
         run_comparison(replace(comparison, checkers=undeclared), 1, ignore_progress)
+
+
+@pytest.mark.exhaustive
+def test_spin_reduces_the_ring_of_processes(tmp_path: Path) -> None:
+    from benchmarks.explore import spaces, suite
+    from benchmarks.explore.comparison import run_comparison
+    from benchmarks.explore.peers.spin import Spin
+
+    comparison = suite.compare_reductions(spaces.ring_of_processes(4), [Spin(tmp_path)])
+    *spin, explicit, symbolic = (
+        result.facts.states for result in run_comparison(comparison, 1, ignore_progress)
+    )
+    assert explicit == symbolic == 116
+    assert len(spin) + len(comparison.absent) == 1 and all(states < 116 for states in spin)
+
+
+@pytest.mark.slow
+def test_default_options_are_compared_on_every_model() -> None:
+    from benchmarks.explore import defaults, spaces
+    from dscheck import models
+
+    jobs = defaults.list_jobs()
+    assert {*models.names(), "ring_election-10"} <= jobs.keys()
+    row = defaults.compare(spaces.two_phase_commit(2).dscheck_job, runs=1)
+    assert row.result.states == 56 and row.ratio >= 1
 
 
 def test_two_processes_both_run_and_one_reports(tmp_path: Path) -> None:

@@ -15,8 +15,8 @@ from benchmarks.process import BenchmarkError, call
 NAME: Final = "SPIN"
 
 COMPILER: Final = "cc"
-FLAGS: Final = ("-O2", "-DSAFETY", "-DNOREDUCE", "-DMEMLIM=65536")
-"""Exact storage and no reduction, so that it visits every state."""
+FLAGS: Final = ("-O2", "-DSAFETY", "-DMEMLIM=65536")
+"""Exact storage."""
 
 
 class Spin:
@@ -47,10 +47,12 @@ class Spin:
         (folder / "model.pml").write_text(model.text)
         call(["spin", "-a", "model.pml"], folder)
         breadth_first = () if space.depth_first else ("-DBFS",)
-        call([COMPILER, *FLAGS, *breadth_first, "-w", "-o", "pan", "pan.c"], folder)
+        no_reduction = () if model.stored_with_reduction else ("-DNOREDUCE",)
+        call([COMPILER, *FLAGS, *no_reduction, *breadth_first, "-w", "-o", "pan", "pan.c"], folder)
         # Tuned for SPIN: clearing an oversized stack wastes time, and a hash table with more slots than
         # states keeps the chains short.
-        stack, table = f"-m{model.longest + 10}", f"-w{space.states.bit_length() + 1}"
+        stored = model.stored_with_reduction or space.states
+        stack, table = f"-m{model.longest + 10}", f"-w{stored.bit_length() + 1}"
         return [Checker(NAME, [str(folder / "pan"), stack, table], parse_output)]
 
 
