@@ -29,18 +29,18 @@ class SampledStates:
         numbers = ((complete - 1) * part // SAMPLE_SIZE for part in range(SAMPLE_SIZE, 0, -1))
         self._states = {number: search.state(number) for number in numbers if number > 0}
 
-    def find_asymmetric_path(self, first: Atom, second: Atom) -> list[EngineStep] | None:
-        """Return a path whose last step has no counterpart when two atoms are swapped; None if none is found."""
+    def find_without_image(self, first: Atom, second: Atom) -> int | None:
+        """Return the number of a state that is unreachable when two atoms are swapped, if there is one."""
         swap = Transposition(self._encoding, first, second)
-        try:
-            for number, state in self._states.items():
-                if not self._has_image(swap, state):
-                    path = self._search.path(number)
-                    has_image = [self._has_image(swap, after) for _, _, after in path]
-                    return path[: has_image.index(False) + 1]
-        except NotPermutable:
-            pass  # the permutation tables report it
-        return None
+        return next(
+            (number for number, state in self._states.items() if not self._has_image(swap, state)), None
+        )
+
+    def trace_to_asymmetry(self, number: int, first: Atom, second: Atom) -> list[EngineStep]:
+        """Return the path to such a state, up to the first step that has no counterpart."""
+        swap, path = Transposition(self._encoding, first, second), self._search.path(number)
+        end = next(end for end, (_, _, state) in enumerate(path, 1) if not self._has_image(swap, state))
+        return path[:end]
 
     def _has_image(self, swap: Transposition, state: State) -> bool:
         slots = self._encoding.slots
@@ -49,7 +49,10 @@ class SampledStates:
             if not number:
                 continue
             value = slot.values[number]
-            place, content = swap.map_place(slot.place), swap.map_content(slot.place, value)
+            try:
+                place, content = swap.map_place(slot.place), swap.map_content(slot.place, value)
+            except NotPermutable:
+                return True  # the permutation tables give the reason
             if place is slot.place and content is value:
                 image[slot.number] = number
             elif slots.has(place) and (found := slots[place].find(content)) is not None:

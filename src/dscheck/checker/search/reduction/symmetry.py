@@ -191,19 +191,20 @@ class SymmetryReduction:
 
     def _split_by_sample(self, system: System, sample: SampledStates, members: list[Atom]) -> Classes:
         """Split a class into the parts that the sample does not refute, and note one reason."""
-        reasons = []
+        refuted: list[tuple[int, Atom, Atom]] = []
 
         def can_swap(first: Atom, second: Atom) -> bool:
-            if (path := sample.find_asymmetric_path(first, second)) is None:
-                return True
-            tree, _, _ = path[-1]
-            step = system.instances[tree].label() if len(path) > 1 else "an initial state"
-            swap = _describe_permutation([(first, second), (second, first)])
-            reasons.append(f"{step} has no counterpart {swap}, {_describe_depth(len(path) - 2)}")
-            return False
+            if (number := sample.find_without_image(first, second)) is not None:
+                refuted.append((number, first, second))
+            return number is None
 
         parts = _split_classes([members], can_swap)
-        self._refused += reasons[:1]
+        if refuted:
+            number, first, second = refuted[0]
+            *before, (tree, _, _) = sample.trace_to_asymmetry(number, first, second)
+            step = system.instances[tree].label() if before else "an initial state"
+            swap = _describe_permutation([(first, second), (second, first)])
+            self._refused.append(f"{step} has no counterpart {swap}, {_describe_depth(len(before) - 1)}")
         return parts
 
     def _refine(self, system: System, search: Search, report: Report, tree: int) -> None:
