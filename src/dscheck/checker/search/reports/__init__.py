@@ -1,1 +1,1 @@
-"""Export of results in formats for continuous integration."""
+"""The wording of a result, and its export in formats for continuous integration."""

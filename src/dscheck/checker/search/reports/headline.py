@@ -1,0 +1,188 @@
+"""The verdict of a search in one line, and the phrases for its scope."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from dscheck.checker.notation.properties import LIVENESS
+from dscheck.checker.search.omissions import format_exceptions
+from dscheck.checker.search.search_outcome import SearchOutcome
+from dscheck.common.formatting import format_duration, format_size, join_first, plural
+from dscheck.common.limits import STOP_REASONS
+from dscheck.common.verdict import Verdict
+
+if TYPE_CHECKING:
+    from dscheck.checker.traces.finding import Finding
+
+_ADJECTIVES = {"linearizable": "linearizable", "sequentially_consistent": "sequentially consistent"}
+
+
+def format_headline(result: SearchOutcome) -> str:
+    """Return the verdict and its scope in one line."""
+    match result.verdict:
+        case Verdict.HOLDS if checks_nothing(result):
+            return f"{result.model}: no property was checked{format_scope(result)}"
+        case Verdict.HOLDS if result.undecided_by_depth:
+            return f"{result.model}: safety holds{format_scope(result)}{_format_exceptions(result)}"
+        case Verdict.HOLDS:
+            return f"{result.model} holds{format_scope(result)}{_format_exceptions(result)}"
+        case Verdict.UNDECIDED if result.stopped_in_setup:
+            return f"{result.model} is undecided: {STOP_REASONS[result.stop]} before its setup finished"
+        case Verdict.UNDECIDED if result.pruned and not result.states:
+            return f"{result.model} is undecided: no initial state is within its bound"
+        case Verdict.UNDECIDED if result.undecided_by_depth:
+            caveat = f"but a search with a depth limit cannot decide {join_first(result.undecided_by_depth)}"
+            return f"{result.model} is undecided: no violation up to depth {result.depth}, {caveat}"
+        case Verdict.UNDECIDED if result.is_finished and (
+            result.account.obstacle or not result.unchecked_liveness
+        ):
+            return f"{result.model} is undecided: {result.account.obstacle}"
+        case Verdict.UNDECIDED:
+            seen = (
+                f"in {_format_extent(result)}"
+                if _is_fully_checked(result)
+                else f"seen; {_format_partly_checked(result)}"
+            )
+            return f"{result.model} is undecided: no violation {seen}"
+        case _:
+            return _format_violation(result)
+
+
+def checks_nothing(result: SearchOutcome) -> bool:
+    return not (result.properties or result.request.deadlock)
+
+
+def format_scope(result: SearchOutcome) -> str:
+    """Return the scope of the verdict "holds"."""
+    if result.stop == "depth":
+        frontier, verb = plural(result.frontier, "state"), "was" if result.frontier == 1 else "were"
+        return f" up to depth {result.depth} ({frontier} at that depth {verb} not expanded)"
+    if result.merged:
+        within = " and within its bound" if result.pruned else ""
+        return f" under its view{within}, in all {plural(result.states, 'state')}"
+    if result.pruned:
+        return f" within its bound, in all {plural(result.states, 'state')}"
+    return f" in all its {plural(result.states, 'state')}"
+
+
+def format_range(result: SearchOutcome) -> str:
+    """Return the phrase that qualifies "not reached" and "never taken"."""
+    match result.stop:
+        case "depth":
+            return f" up to depth {result.depth}"
+        case "exhausted":
+            under = " under its view" if result.merged else ""
+            within = " within its bound" if result.pruned else ""
+            return f" in any of {plural(result.states, 'state')}{under}{within}"
+        case _:
+            return " in the explored states"
+
+
+def _format_exceptions(result: SearchOutcome) -> str:
+    """Return the phrase for the advisory properties that are false."""
+    missed = result.unreached if result.stop == "exhausted" else ()
+    return format_exceptions((*result.failed_advisory, *missed))
+
+
+def _is_fully_checked(result: SearchOutcome) -> bool:
+    """Return whether all reported states were checked.
+
+    An aborted saturation may not have checked the last.
+    """
+    return result.engine == "explicit" or result.depth is not None or result.stop == "exhausted"
+
+
+def _format_partly_checked(result: SearchOutcome) -> str:
+    return f"{plural(result.states, 'state')} found but not all checked, {_format_stop(result)}"
+
+
+def _format_extent(result: SearchOutcome) -> str:
+    """Describe how much an undecided search covered, and why it stopped."""
+    extent = format_states(result)
+    if result.walks is not None:
+        extent += (
+            f" on {plural(result.walks, 'random walk')} of up to {plural(result.request.length, 'step')}"
+        )
+    return extent if result.stop == "walks" else f"{extent}, {_format_stop(result)}"
+
+
+def format_states(result: SearchOutcome) -> str:
+    if result.states_accuracy == "exact":
+        return plural(result.states, "state")
+    unit = 10 ** max(len(str(result.states)) - 2, 0)  # two significant digits
+    if result.states_accuracy == "estimate":
+        return f"about {plural(round(result.states / unit) * unit, 'state')}"
+    return f"at least {plural(result.states // unit * unit, 'state')}"
+
+
+def _format_stop(result: SearchOutcome) -> str:
+    request = result.request
+    match result.stop:
+        case "time":
+            return f"then the time limit of {format_duration(request.time or 0)} was reached"
+        case "workers":
+            return "then too many cluster workers were lost"
+        case "memory" if request.cluster:
+            return "then a cluster process ran out of memory"
+        case "memory":
+            return f"then the memory limit of {format_size(request.memory or 0)} was reached"
+        case "exhausted" | "depth":
+            return f"but {join_first(result.unchecked_liveness)} was not checked"
+        case "states":
+            return "then the state limit was reached" if request.states else "then the state store was full"
+        case _:
+            return "then it was interrupted"
+
+
+def _format_violation(result: SearchOutcome) -> str:
+    """Return the headline of a violated or invalid model."""
+    finding, model = result.finding, result.model
+    assert finding is not None
+    steps = len(result.trace.steps) if result.trace is not None else 0
+    after = f"after {plural(steps, 'step')}" if steps else "at the start"
+    under = " under its view" if result.rests_on_view else ""
+    match finding.kind:
+        case "always" | "lemma":
+            return f"{model} violates {_format_property(finding)}, {after}"
+        case "every_step":
+            return f"{model} violates {_format_property(finding)}, in step {steps}"
+        case "linearizable" | "sequentially_consistent":
+            return f"{model} violates {_format_property(finding)}: not {_ADJECTIVES[finding.kind]}, {after}"
+        case "sometimes":
+            return f"{model} never reaches {' and '.join(result.unreached)}{format_range(result)}"
+        case "recoverable":
+            return f"{model} violates {_format_property(finding)}: {after}, its goal is unreachable{under}"
+        case "temporal" if result.trace is not None and result.trace.loop is None:
+            return f"{model} violates {_format_property(finding)}, {after}"
+        case kind if kind in LIVENESS:
+            return f"{model} violates {_format_property(finding)}: {_format_lasso(result)}{under}"
+        case "deadlock":
+            return (
+                f"{model} deadlocks {after}: no action is enabled, and no @ends method marks the state "
+                "as terminal"
+            )
+        case "initial":
+            return f"{model} violates {finding.name}: the abstract model does not allow its initial state"
+        case "refines":
+            return f"{model} violates {finding.name}: the abstract model does not allow step {steps}"
+        case _:
+            raised = finding.failure.kind if finding.failure else "an exception"
+            return f"{model} is invalid: the model raised {raised} in {finding.name}, {after}"
+
+
+def _format_property(finding: Finding) -> str:
+    """Return the name of the violated property with its arguments."""
+    return finding.name + (f" for {finding.arguments_text}" if finding.arguments_text else "")
+
+
+def _format_lasso(result: SearchOutcome) -> str:
+    trace = result.trace
+    assert trace is not None
+    assert trace.loop is not None
+    after = f"after {plural(trace.loop, 'step')}" if trace.loop else "from the start"
+    cycle = len(trace.steps) - trace.loop
+    return (
+        f"{after}, {plural(cycle, 'step')} can repeat forever"
+        if cycle
+        else f"{after}, it can stutter forever"
+    )

@@ -1,0 +1,127 @@
+"""The statistics of a search as rows of its report, and the result for each property."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from shlex import quote
+
+from dscheck.checker.search.diagnostics.profile import format_summary_rows, is_mostly_python
+from dscheck.checker.search.diagnostics.properties import CheckedProperty
+from dscheck.checker.search.reduction.symmetry import SymmetryStats
+from dscheck.checker.search.reports.headline import checks_nothing, format_range, format_scope, format_states
+from dscheck.checker.search.search_outcome import SearchOutcome
+from dscheck.common.formatting import format_duration, plural
+from dscheck.common.report.tree import Row
+from dscheck.common.verdict import Verdict
+
+
+def format_summary(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+    """Yield the statistics as (label, text) rows."""
+    covered = [format_states(result)]
+    if result.transitions is not None:
+        covered.append(plural(result.transitions, "transition"))
+    if result.stop in ("exhausted", "depth") and result.depth is not None:
+        covered.append(f"{plural(result.depth, 'step')} deep")
+    if result.walks is not None:
+        covered.append(f"{plural(result.walks, 'walk')} with seed {result.request.seed}")
+    yield "covered", ", ".join(covered)
+    if result.walks and result.finding is None and result.transitions:
+        taken = sorted((count, name) for name, count in result.actions.items() if count)
+        yield "taken", ", ".join(f"{name} {count:,}" for count, name in reversed(taken))
+    if result.symmetry is not None:
+        yield from _format_symmetry(
+            result.symmetry, "including those past the bound" if result.pruned else "of them"
+        )
+    if result.merged:
+        yield "merged", f"{plural(result.merged, 'more state')} with the view of an earlier one"
+    if result.verdict is Verdict.HOLDS and (checked := _list_checked(result)):
+        yield "checked", ", ".join(checked)
+    if result.verdict is Verdict.HOLDS and checks_nothing(result) and result.terminal_states:
+        states = plural(result.terminal_states, "state")
+        yield "terminal", f"{states} with no enabled step; --deadlock shows a run to the nearest"
+    if result.stuck:
+        yield "stuck", f"{plural(result.stuck, 'state')} cannot reach the goal"
+    beyond = []
+    if result.frontier and result.stop != "depth":
+        beyond.append(f"{plural(result.frontier, 'state')} not yet expanded")
+    if result.pruned and result.walks is not None:
+        beyond.append(f"the states past the bound, which walks entered {plural(result.pruned, 'time')}")
+    elif result.pruned:
+        beyond.append(f"{plural(result.pruned, 'state')} past the bound")
+    if beyond and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "skipped", f"the successors of {' and '.join(beyond)}"
+    reached = [
+        goal.name if goal.depth is None else f"{goal.name} after {plural(goal.depth, 'step')}"
+        for goal in result.goals
+        if goal.reached
+    ]
+    if reached and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "reached", ", ".join(reached)
+    counted = [
+        f"{name} in {plural(states, 'state')}" for name, states in result.counts.items() if states is not None
+    ]
+    if counted and result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield "counted", ", ".join(counted)
+    yield from _format_cost(result)
+    if stats := result.cluster:
+        lost = f"; {plural(stats.losses, 'round')} repeated after losing a worker" if stats.losses else ""
+        yield "cluster", f"{plural(stats.workers, 'worker')}{lost}" if stats.workers else "not used"
+    if result.request.accept_walks and result.walks is not None and result.finding is None:
+        yield "accepted", _format_acceptance(result)
+    if result.race:
+        yield "engines", result.race
+    if result.checkpoint and result.verdict is Verdict.UNDECIDED and not result.is_finished:
+        yield "resume", f"dscheck resume {quote(result.checkpoint)}"
+
+
+def _list_checked(result: SearchOutcome) -> list[str]:
+    """Return what "holds" is about, except the goals, which have their own row."""
+    decided = (one for one in result.properties if one.name not in result.undecided)
+    names = [one.name for one in decided if one.kind != "sometimes"]
+    return [*names, "no deadlock"] if result.request.deadlock else names
+
+
+def _format_symmetry(stats: SymmetryStats, qualifier: str) -> Iterator[tuple[str, str]]:
+    if stats.classes:
+        nodes = " and of ".join(map(", ".join, stats.classes))
+        yield "visited", f"{stats.visited:,} {qualifier}; the others differ only by a renaming of {nodes}"
+    yield from (("symmetry", reason) for reason in stats.refused)
+
+
+def _format_cost(result: SearchOutcome) -> Iterator[tuple[str, str]]:
+    cost = f"{format_duration(result.seconds)}, {plural(result.python_calls, 'Python call')}"
+    if is_slow := is_mostly_python(result.python_seconds, result.seconds):
+        cost += f" and {format_duration(result.python_seconds)} in Python"
+    if result.walks is not None:
+        yield "cost", cost
+    elif result.nodes is None:
+        yield "cost", f"{cost}, {result.bytes_per_state:.1f} bytes per state"
+    else:
+        yield "cost", f"{cost}, a diagram of {plural(result.nodes, 'node')} for all states"
+    if is_slow:
+        yield from format_summary_rows(result.profile, result.python_seconds)
+
+
+def _format_acceptance(result: SearchOutcome) -> str:
+    if result.has_clean_walks:
+        return "yes: the walks found no violation, which proves nothing about other runs"
+    if result.stop not in ("walks", "time"):
+        return "no: the walks ended early"
+    return f"no: {result.account.obstacle or 'the walks tested nothing'}"
+
+
+def describe_property(result: SearchOutcome, checked: CheckedProperty) -> Row:
+    """Return a property's row on the page of a search without a violation."""
+    if any(goal.name == checked.name and goal.reached for goal in result.goals):
+        status, role = "reached", "good"
+    elif checked.name in result.unreached:
+        status, role = f"not reached{format_range(result)}", "warning"
+    elif reason := dict(result.vacuous).get(checked.name):
+        status, role = f"vacuous: {reason}", "warning"
+    elif result.verdict is not Verdict.HOLDS or checked.name in result.undecided:
+        status, role = "undecided", "warning"
+    elif result.stop == "depth":
+        status, role = f"holds up to depth {result.depth}", "good"
+    else:
+        status, role = f"holds{format_scope(result)}", "good"
+    return Row([checked.name, f"@{checked.kind}", status], role)

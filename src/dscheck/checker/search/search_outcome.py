@@ -1,0 +1,172 @@
+"""The data of a `Result`, and what follows from it. The modules of `reports` put it into words."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
+
+from dscheck.checker.rules.profiler import MethodCost
+from dscheck.checker.search.diagnostics.coverage import Coverage, Goal
+from dscheck.checker.search.diagnostics.properties import EMPTY_RANGE, CheckedProperty
+from dscheck.checker.search.graph import StateGraph
+from dscheck.checker.search.outcome import ModelOutcome
+from dscheck.checker.search.reduction.symmetry import SymmetryStats
+from dscheck.checker.search.request import Request
+
+if TYPE_CHECKING:
+    from dscheck.checker.search.worker_pool import ClusterStats
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
+class SearchOutcome(ModelOutcome):
+    """What a search has covered and found, and what it has cost."""
+
+    request: Request
+
+    states: int
+    """Distinct states found."""
+    states_accuracy: Literal["exact", "estimate", "lower bound"] = "exact"
+    """Random walks store no states, so they count them exactly only up to 65,536."""
+    walks: int | None = None
+    """The number of random walks that were taken; None for other searches."""
+    transitions: int | None
+    """Transitions between them; None if not counted."""
+    depth: int | None
+    """The deepest BFS level that was checked completely; None if the search had no levels."""
+    levels: tuple[int, ...]
+    """Distinct states by depth, if the search had levels."""
+    frontier: int
+    """States found but not expanded."""
+    pruned: int
+    """States not expanded because a @bound is false there."""
+    merged: int = 0
+    """States that are not expanded, and not among `states`, because an earlier state has their @view."""
+    rests_on_view: bool = False
+    """Whether the liveness counterexample is real only if states with the same @view behave alike."""
+    terminal_states: int | None
+    """Expanded states without a successor; None if not counted."""
+    actions: Mapping[str, int | None]
+    """The number of transitions of each action, handler and fault. None means at least once."""
+    properties: tuple[CheckedProperty, ...]
+    """The properties that were checked, including goals."""
+    goals: tuple[Goal, ...]
+    """The properties marked @sometimes."""
+    vacuous: tuple[tuple[str, str], ...]
+    """(name, reason) for each property that could not fail, and each @ends that was never needed."""
+    growing: tuple[str, ...]
+    """Variables that appear unbounded, if the search stopped at a limit."""
+    unchecked_liveness: tuple[str, ...]
+    """Liveness properties that were not checked on all runs: the search stopped early, or took walks."""
+    undecided: Mapping[str, str] = field(default_factory=dict)
+    """Liveness properties without a counterexample that `depth` or a @bound leaves undecided, and why."""
+    safety_formulas: tuple[str, ...] = ()
+    """The @temporal properties whose every violation shows on a finite path, as that of an invariant does."""
+    untested_durable: tuple[str, ...] = ()
+    """Variables declared with `durable`, if no node could crash."""
+    stored_copies: tuple[str, ...] = ()
+    """The variables and message classes in which a copy of a node was stored, as the node itself."""
+    stuck: int
+    """States from which the goal of the violated @recoverable property is unreachable."""
+    counts: Mapping[str, int | None]
+    """The number of states that satisfy each @counted method; None if not counted."""
+    coverage: Coverage | None
+    """The covered actions, values and goals, if `coverage=True`."""
+
+    python_seconds: float
+    """Time spent in Python: running the model's methods and encoding their values."""
+    profile: tuple[MethodCost, ...] = field(default=(), compare=False)
+    """That time by method, largest first."""
+    shows_profile: bool = False
+    """Whether the text and the JSON include `profile`."""
+    audit_is_complete: bool
+    """Whether the requested audit finished."""
+    store_bytes: int
+    """Memory for the states."""
+    nodes: int | None = None
+    """The size of the decision diagram of all states; None for an explicit search."""
+    race: str = ""
+    """With `engine="auto"`: which engine won, and how far the other had come."""
+
+    stopped_in_setup: bool = False
+    """Whether a limit was reached before the model's `setup` had given all initial states."""
+
+    trace_unminimized: bool = False
+    """Whether there was no time to minimise and slice the trace.
+
+    If `trace` is None: whether there is a violation, but there was no time to construct its trace.
+    """
+
+    symmetry: SymmetryStats | None = None
+    """The effect of symmetry reduction, if it was used or refused."""
+
+    checkpoint: str = ""
+    """The folder from which the search can be resumed; empty if there is none."""
+    checkpoint_error: str = ""
+    """The I/O error that stopped checkpoint writing; empty if there was none."""
+
+    cluster: ClusterStats | None = None
+    """The statistics of the cluster, if one was requested."""
+
+    graph: StateGraph | None = field(default=None, compare=False)
+
+    @property
+    def engine(self) -> str:
+        """The engine that produced this result: explicit or symbolic."""
+        return "explicit" if self.nodes is None else "symbolic"
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the search covered all requested states, so that higher limits would not help."""
+        return self.stop in ("exhausted", "depth")
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the search finished, but `depth` or a @bound cut off some runs."""
+        return self.is_finished and (self.stop == "depth" or self.pruned > 0)
+
+    @property
+    def has_clean_walks(self) -> bool:
+        """Whether random walks have reached their number or time, tested something, and found nothing."""
+        has_ended = self.stop in ("walks", "time") and bool(self.walks) and self.finding is None
+        is_tested = self.request.allow_vacuous or (bool(self.transitions) and not self.is_vacuous)
+        return has_ended and is_tested and not self.account.obstacle
+
+    @property
+    def exit_code(self) -> int:
+        return 0 if self else self.verdict.exit_code
+
+    def __bool__(self) -> bool:
+        return super().__bool__() or (self.request.accept_walks and self.has_clean_walks)
+
+    @property
+    def undecided_by_depth(self) -> tuple[str, ...]:
+        """The `undecided` properties of a search that `depth` cut."""
+        return tuple(self.undecided) if self.stop == "depth" else ()
+
+    @property
+    def bytes_per_state(self) -> float:
+        """Memory for one state."""
+        return self.store_bytes / max(self.states, 1)
+
+    @property
+    def never_enabled(self) -> tuple[str, ...]:
+        """Actions and handlers that were never taken, perhaps due to a wrong guard or an unsent message."""
+        return tuple(name for name, taken in self.actions.items() if taken == 0)
+
+    @property
+    def unreached(self) -> tuple[str, ...]:
+        """Goals that no state reached."""
+        return tuple(goal.name for goal in self.goals if not goal.reached)
+
+    @property
+    def empty(self) -> tuple[str, ...]:
+        """The names of the `vacuous` properties whose parameters range over nothing."""
+        return tuple(name for name, reason in self.vacuous if reason == EMPTY_RANGE)
+
+    @property
+    def is_vacuous(self) -> bool:
+        """Whether there are properties, but none of them could fail, and deadlocks were not checked."""
+        vacuous = dict(self.vacuous)
+        is_untested = all(checked.name in vacuous for checked in self.properties)
+        return bool(self.properties) and is_untested and not self.request.deadlock
