@@ -6,6 +6,8 @@ import inspect
 import os
 import re
 import sys
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -20,6 +22,8 @@ from dscheck.common.spelling import resolve_name, suggest
 
 _PACKAGE: Final = "dscheck.models"
 """Each subpackage is a topic, and each of its modules is a model. They are imported only on demand."""
+_MODULE_PREFIX: Final = "dscheck_model_"
+"""Prepended to the module name of a user's file, if its own is taken."""
 _PART_IMPORT: Final = re.compile(rf"^from ({_PACKAGE}\.\w+\._\w+) import (?:\([^()]*\)|.*)\n", re.MULTILINE)
 """Matches the import of a private module, which holds a part of a model."""
 
@@ -114,6 +118,40 @@ def model_class(reference: str) -> type[Model]:
     return _select_model(module(location), location, name)
 
 
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """The arguments by which the command line selects a model class."""
+
+    file: str
+    """A path, or a name of the catalogue."""
+    name: str = ""
+    """The class, unless it is the file's main model or one of its mutants."""
+    mutant: str = ""
+
+
+def find_reference(cls: type[Model]) -> Reference | None:
+    """Return the arguments that load a class; None if importing its file would not, or may fail.
+
+    That is so for a class in a function or a notebook, in the running script, or in a user's package.
+    """
+    defining = sys.modules.get(cls.__module__)
+    location = getattr(defining, "__file__", None) or ""
+    if defining is None or not location.endswith(".py") or cls not in _find_models(defining).values():
+        return None
+    path = Path(os.path.abspath(location))
+    if cls.__module__.startswith(f"{_PACKAGE}.") and path.stem in names():
+        location = path.stem
+    elif cls.__module__ in (path.stem, f"{_MODULE_PREFIX}{path.stem}") and path.stem != "__main__":
+        location = str(path)
+    else:
+        return None
+    with suppress(DscheckError):  # there may be no main model
+        main = _select_model(defining, location, "")
+        if cls is main or cls in main.mutants:
+            return Reference(location, mutant="" if cls is main else cls.__name__)
+    return Reference(location, cls.__name__)
+
+
 def _suggest_reference(reference: str) -> str:
     """Suggest an existing file or a catalogue model for an unknown reference."""
     file = Path(f"{reference}.py")
@@ -179,4 +217,4 @@ def class_name(stem: str) -> str:
 
 def _import_model_file(path: Path) -> ModuleType:
     import_shadowed_modules(path.parent)  # so that the model does not take the name of one
-    return import_file(path, path.stem if path.stem not in sys.modules else f"dscheck_model_{path.stem}")
+    return import_file(path, path.stem if path.stem not in sys.modules else f"{_MODULE_PREFIX}{path.stem}")

@@ -15,6 +15,12 @@ _LONGEST_STEM: Final = 240
 """Bytes of a file's name that the name of its backup keeps: most file systems allow 255 in all."""
 
 
+def make_relative(file: str) -> str:
+    """Return the path relative to the working directory if it is inside it, as code hosts expect."""
+    path = Path(file)
+    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else path.as_posix()
+
+
 def is_stream(file: Path) -> bool:
     """Whether the path is a device or a pipe, which cannot be replaced by a rename."""
     return file.exists() and not file.is_file()

@@ -12,6 +12,19 @@ OptionFormatter = Callable[[str, str], str]
 """Formats an option's Python name and its value, which may be empty."""
 
 _LIST_OPTIONS: Final = {"consistency"}
+_RESERVED: Final = {
+    "explore": "mutant property deadlock no-deadlock audit coverage engine layers no-layers depth states "
+    "time memory workers walks length seed json html svg mermaid dot sarif junit progress no-progress",
+    "graph": "mutant depth limit svg dot graphml",
+    "mutate": "mutant",
+    "prove": "mutant property k houdini search time memory json html progress no-progress",
+    "sweep": "mutants depth time memory jobs into json",
+}
+RESERVED_FLAGS: Final = {
+    command: frozenset(f"--{name}" for name in f"help {names}".split())
+    for command, names in _RESERVED.items()
+}
+"""The reserved flags of each command. Never add one: that would break models with a parameter so named."""
 
 
 def format_keyword(name: str, value: str) -> str:

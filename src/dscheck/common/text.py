@@ -15,7 +15,7 @@ _COMMAND_START: Final = (
 )
 _UNBREAKABLE: Final = re.compile(
     rf" *(?:`{_COMMAND_START}[^`]*`\S*"  # a command in backticks
-    rf"|\(?{_COMMAND_START}.*?(?:[,;](?= )|$)"  # a command, up to the end of its clause
+    rf"|\(?{_COMMAND_START}(?:'[^']*'|.)*?(?:[,;](?= )|$)"  # a command, up to the end of its clause
     r"|'[^' ]*/[^']*'\S*"  # a quoted path
     r"|--[a-z-]+ [A-Z0-9]\S*"  # an option with its value
     r"|\S+)"

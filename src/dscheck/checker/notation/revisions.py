@@ -112,6 +112,12 @@ def find_revision(model: type) -> int | None:
     return getattr(model, _REVISION, latest)
 
 
+def find_pinned_revision(model: type) -> int | None:
+    """Return the revision of a class that `at_revision` has returned; None for others, such as a subclass."""
+    revision: int | None = vars(model).get(_REVISION)
+    return revision
+
+
 def at_revision(model: _Class, revision: int) -> _Class:
     """Return a catalogue model, or a subclass of one, as it is in one revision.
 

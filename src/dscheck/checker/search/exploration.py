@@ -483,9 +483,10 @@ class Exploration:
         missed = (goal.name for goal in goals if not goal.reached and goal.name not in advisory)
         if (name := next(missed, None)) is None:
             return None
-        from dscheck.checker.traces.finding import Finding
+        from dscheck.checker.traces.finding import Finding, locate
 
-        return Finding("sometimes", name)
+        goal = next(goal for goal in self._model.declared("sometimes") if goal.name == name)
+        return Finding("sometimes", name, location=locate(goal.function))
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         store = self._search if isinstance(report, Report) else report

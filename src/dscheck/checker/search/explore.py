@@ -96,6 +96,8 @@ def explore(
     allow_vacuous: bool = False,
     strict: bool = False,
     profile: bool = False,
+    verbose: bool = False,
+    all_steps: bool = False,
     raise_on_interrupt: bool = False,
     progress: Progress | None = None,
     **params: Any,
@@ -140,6 +142,8 @@ def explore(
         allow_vacuous: report "holds" even if a @bound kept a property from being tested.
         strict: report "undecided" instead of "holds" after any warning, or if a property was left out.
         profile: print the time of each method with the result, and include it in the JSON.
+        verbose: print the full first and last state of a counterexample.
+        all_steps: print a long counterexample without folding its repeated rounds.
         raise_on_interrupt: on Ctrl-C, save the checkpoint and raise KeyboardInterrupt instead of returning.
             A reached limit still returns a result.
         progress: called periodically with the statistics so far.
@@ -174,6 +178,13 @@ def explore(
             result = raise_if_interrupted(lambda: search.run(models, request, progress))
         else:
             result = search.run(models, request, progress)
+    if result.finding is not None:
+        from dscheck.checker.search.invocation import build_invocation
+
+        invocation = build_invocation(
+            model, result.request, result.engine, is_resumable=checkpoint is not None
+        )
+        result = replace(result, invocation=invocation, shows_states=verbose, folds_rounds=not all_steps)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
 
 

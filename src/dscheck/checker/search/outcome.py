@@ -85,6 +85,10 @@ class ModelOutcome(Outcome):
     """The advisory properties that have failed, and that the verdict does not cover."""
     revision_note: str = ""
     """A warning about the revision of the catalogue model, if another one may give another verdict."""
+    shows_states: bool = False
+    """Whether the report has the full first and last state of the trace."""
+    folds_rounds: bool = False
+    """Whether the report folds the repeated rounds of a long trace."""
 
     def __post_init__(self) -> None:
         """Downgrade "holds" to "undecided" if the account does not support it."""
@@ -132,8 +136,16 @@ class ModelOutcome(Outcome):
         facts += [Fact(title, text, "warning") for title, text in self.account.doubt_rows()]
         if not self.account.strict:  # otherwise they are among the doubts
             facts += map(Fact.warning, self.warnings)
-        blocks = [Facts(facts), *self._build_details()]
+        blocks = [Facts([*facts, *self._describe_finding()]), *self._build_details()]
         return Report(self.sentence(), self.verdict, blocks, subtitle=self._format_parameters())
+
+    def _describe_finding(self) -> list[Fact]:
+        """Return the rows that a bug report needs besides the trace."""
+        if self.finding is None:
+            return []
+        from dscheck.checker.traces.terminal import list_facts
+
+        return list_facts(self.finding)
 
     def _format_parameters(self) -> str:
         return ", ".join(f"{name} {escape_unprintable(str(value))}" for name, value in self.params.items())
@@ -144,14 +156,16 @@ class ModelOutcome(Outcome):
         if self.trace is not None:
             from dscheck.checker.traces.terminal import format_counterexample
 
-            lines = format_counterexample(self.trace, self.finding)
+            lines = format_counterexample(
+                self.trace, self.finding, shows_states=self.shows_states, folds_rounds=self.folds_rounds
+            )
         yield Figure(self._draw_evidence, fallback=[Preformatted(lines)])
 
     def _draw_evidence(self) -> str:
         from dscheck.checker.traces.pictures.page import render_evidence  # slow to import, and seldom needed
 
         finding, trace = self.evidence
-        return render_evidence(trace, finding)
+        return render_evidence(trace, finding, shows_states=self.shows_states, folds_rounds=self.folds_rounds)
 
     def to_html(self) -> str:
         from dscheck.checker.traces.pictures.page import render_trace_page

@@ -76,6 +76,10 @@ LAYERS: Final = Option(
 )
 SYMMETRY: Final = Option("Engines", "choice", "Symmetry reduction over interchangeable nodes.")
 DISK: Final = Option("Limits", "folder", "Spill states to DIR when memory runs out.")
+VERBOSE: Final = Option("Output", "flag", "Print the full first and last state of a counterexample.")
+ALL_STEPS: Final = Option(
+    "Output", "flag", "Print a long counterexample without folding its repeated rounds."
+)
 _NO_WALKS: Final = {"walks": False}
 _SYMBOLIC: Final = {"engine": ("symbolic",)}
 
@@ -216,6 +220,13 @@ class RunOptions:
     profile: Annotated[
         bool, Option("Output", "flag", "Print the time that each method of the model took.")
     ] = False
+    verbose: Annotated[bool, VERBOSE] = False
+    all_steps: Annotated[bool, ALL_STEPS] = False
+
+
+def checks_deadlock(model: type[Model]) -> bool:
+    """Return whether a search reports deadlocks by default."""
+    return model.breaks == "deadlock" or any(method.kind == "ends" for method in declared_in(model))
 
 
 def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
@@ -225,13 +236,10 @@ def build_request(model: type[Model], arguments: Mapping[str, Any]) -> Request:
         OptionError: an option is out of range, or conflicts with another or with the model.
     """
     method_kinds = {method.kind for method in declared_in(model)}
-    deadlock = arguments["deadlock"]
-    if deadlock is None:
-        deadlock = "ends" in method_kinds or model.breaks == "deadlock"
     request = from_arguments(
         Request,
         arguments,
-        deadlock=deadlock,
+        deadlock=checks_deadlock(model) if arguments["deadlock"] is None else arguments["deadlock"],
         memory=default_memory() if arguments["memory"] is None else arguments["memory"],
         properties=translate_names(model, arguments["properties"]),
         disk=None if arguments["disk"] is None else str(arguments["disk"]),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, astuple, dataclass
 from typing import TYPE_CHECKING, Any
 
 from dscheck._compat import aliases
@@ -19,9 +19,10 @@ from dscheck.checker.search.reports.summary import describe_property, format_sum
 from dscheck.checker.search.request import Request
 from dscheck.checker.search.search_outcome import SearchOutcome
 from dscheck.common.errors import DscheckError
-from dscheck.common.report.tree import Block, Figure, Section, Table
+from dscheck.common.report.tree import Block, Fact, Figure, Section, Table
 from dscheck.common.stored import RESULT
 from dscheck.common.verdict import Verdict
+from dscheck.common.version import version
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -55,6 +56,12 @@ class Result(SearchOutcome):
 
     def summary_rows(self) -> Iterator[tuple[str, str]]:
         return format_summary(self)
+
+    def _describe_finding(self) -> list[Fact]:
+        facts = super()._describe_finding()
+        if self.invocation is not None:
+            facts.append(Fact("repeat", f"with version {version()}: {self.invocation}"))
+        return facts
 
     def _build_details(self) -> Iterator[Block]:
         yield from super()._build_details()
@@ -99,6 +106,8 @@ class Result(SearchOutcome):
             "race": self.race,
             "symmetry": None if self.symmetry is None else asdict(self.symmetry),
             **self._evidence_json(),
+            "repeat": None if self.invocation is None else str(self.invocation),
+            **self._trace_summary_json(),
             "covered": {
                 "states": self.states,
                 "states_accuracy": self.states_accuracy,
@@ -132,6 +141,17 @@ class Result(SearchOutcome):
             },
         }
         return to_plain_json(data, self.origin.former_names)
+
+    def _trace_summary_json(self) -> dict[str, Any]:
+        if self.trace is None:
+            return {"last_state": None, "folds": []}
+        from dscheck.checker.traces.terminal import list_folds
+
+        in_flight = list(map(astuple, self.trace.in_flight_at_end))
+        return {
+            "last_state": {"variables": dict(self.trace.end), "in_flight": in_flight},
+            "folds": [fold._asdict() for fold in list_folds(self.trace)],
+        }
 
 
 def build_empty_result(

@@ -15,6 +15,7 @@ from dscheck.checker.search.reduction.symmetry import SymmetryStats
 from dscheck.checker.search.request import Request
 
 if TYPE_CHECKING:
+    from dscheck.checker.search.invocation import Invocation
     from dscheck.checker.search.worker_pool import ClusterStats
 
 
@@ -107,6 +108,9 @@ class SearchOutcome(ModelOutcome):
 
     cluster: ClusterStats | None = None
     """The statistics of the cluster, if one was requested."""
+
+    invocation: Invocation | None = field(default=None, compare=False)
+    """For a violation: as a string, the command or Python call that finds it again."""
 
     graph: StateGraph | None = field(default=None, compare=False)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import traceback
-from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from dscheck.checker.notation.properties import MONITORED
@@ -12,7 +11,7 @@ from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
 from dscheck.checker.traces.explain import MAX_LISTED_VALUES, explain
-from dscheck.checker.traces.finding import Bindings, Failure, Finding, Reason
+from dscheck.checker.traces.finding import Bindings, Failure, Finding, Location, Reason, locate
 from dscheck.checker.traces.from_engine import format_variables
 from dscheck.common.user_frames import last_user_frame
 
@@ -31,42 +30,52 @@ def build_finding(system: System, path: Sequence[EngineStep], engine_finding: En
     kind, tree, picks = engine_finding
     _, _, state = path[-1]
     if kind == "deadlock":
-        return Finding(kind, "deadlock", reasons=tuple(_explain_deadlock(system, state)))
-    if kind == "initial":
-        return Finding(kind, find_refinement(system).name)
-    if kind == "refines":
-        _, _, before = path[-2]
-        return Finding(
-            kind, find_refinement(system).name, reasons=(explain_abstract_step(system, before, state),)
-        )
+        return _explain_deadlock(system, state)
+    if kind in ("initial", "refines"):
+        mapping = find_refinement(system)
+        reasons = (explain_abstract_step(system, state_at(path, -2), state),) if kind == "refines" else ()
+        return Finding(kind, mapping.name, reasons=reasons, location=locate(mapping.source))
     instance = system.instances[tree]
     if kind == "every_step":
         return explain_step(system, tree, state_at(path, -2), state)
     if kind == "fault":
         raised = system.rerun(tree, state, picks).exception
-        return Finding(kind, instance.label(), failure=describe_failure(raised) if raised else None)
+        return _explain_exception(instance, raised) if raised else Finding(kind, instance.label())
     return explain_state(system, instance, state)
 
 
-def _explain_deadlock(system: System, state: State) -> Iterator[Reason]:
-    """Yield the reasons why each @ends is false in a state."""
+def _explain_deadlock(system: System, state: State) -> Finding:
+    """Describe a deadlock, with the reasons why each @ends is false in its state."""
+    reasons: list[Reason] = []
+    location = None
     for tree in system.trees("ends"):
-        instance = system.instances[tree]
         if not system.run(tree, observe_state(state), ()).result:
-            with system.reading(state):
-                parts = explain(instance.source, system.model, *instance.args)
-            bindings = ", ".join(f"{name} = {value}" for name, value in format_arguments(instance))
-            yield Reason(f"{instance.name} is false" + (f" for {bindings}" if bindings else "") + ":")
-            yield from parts
+            ends = explain_state(system, system.instances[tree], state)
+            suffix = f" for {ends.arguments_text}" if ends.arguments else ""
+            reasons += (Reason(f"{ends.name} is false{suffix}:"), *ends.reasons)
+            location = location or ends.location
+    return Finding("deadlock", "deadlock", reasons=tuple(reasons), location=location)
+
+
+def _explain_exception(instance: Instance, raised: BaseException) -> Finding:
+    frame = last_user_frame(raised)
+    location = Location(frame.filename, frame.lineno) if frame and frame.lineno else None
+    return Finding("fault", instance.label(), failure=describe_failure(raised), location=location)
+
+
+def describe_violation(instance: Instance, reasons: tuple[Reason, ...] = ()) -> Finding:
+    """Return the finding that an instance of a property is false."""
+    arguments = format_arguments(instance)
+    return Finding(instance.kind, instance.name, arguments, reasons, location=locate(instance.source))
 
 
 def explain_state(system: System, instance: Instance, state: State) -> Finding:
     """Describe a property that is false in a state."""
     if instance.kind in MONITORED:  # explained by the trace's operations, not by the method's source
-        return Finding(instance.kind, instance.name, format_arguments(instance))
+        return describe_violation(instance)
     with system.reading(state):
         reasons = explain(instance.source, system.model, *instance.args)
-    return Finding(instance.kind, instance.name, format_arguments(instance), reasons)
+    return describe_violation(instance, reasons)
 
 
 def explain_step(system: System, tree: int, before: State, after: State) -> Finding:
@@ -74,10 +83,10 @@ def explain_step(system: System, tree: int, before: State, after: State) -> Find
     instance = system.instances[tree]
     _, raised = system.check_step(tree, before, after)
     if raised is not None:
-        return Finding("fault", instance.label(), failure=describe_failure(raised))
+        return _explain_exception(instance, raised)
     with system.reading_step(before, after):
         reasons = explain(instance.source, system.model, *instance.args)
-    return Finding(instance.kind, instance.name, format_arguments(instance), reasons)
+    return describe_violation(instance, reasons)
 
 
 def format_arguments(instance: Instance) -> Bindings:

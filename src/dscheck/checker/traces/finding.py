@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass
-from typing import Any
+import inspect
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, dataclass, field
+from typing import Any, NamedTuple
 
 from dscheck._compat import aliases
 
@@ -36,6 +37,49 @@ class Failure:
     """The source text of that line."""
 
 
+class Location(NamedTuple):
+    """A line of a source file."""
+
+    file: str
+    line: int
+
+
+def locate(function: Callable[..., Any]) -> Location:
+    """Return the first line of a method, including its decorators."""
+    code = inspect.unwrap(function).__code__
+    return Location(code.co_filename, code.co_firstlineno)
+
+
+@dataclass(frozen=True, slots=True)
+class NeglectedStep:
+    """A step that is enabled in the cycle of a lasso, and never taken there."""
+
+    label: str
+    name: str
+    """The action or handler."""
+    strength: str
+    """weak or strong: the fairness that suffices."""
+    decorator: str
+    """``@action(fair="strong")``."""
+
+
+@dataclass(frozen=True, slots=True)
+class Fairness:
+    """The actions, handlers and faults by their fairness, and the steps that a lasso neglects."""
+
+    weak: tuple[str, ...]
+    strong: tuple[str, ...]
+    unfair: tuple[str, ...]
+    """Without the faults."""
+    neglected: tuple[NeglectedStep, ...] = ()
+
+    def format_assumption(self) -> str:
+        """Return, for example, `weak fairness of a, b and strong fairness of c`."""
+        groups = {"weak": self.weak, "strong": self.strong}
+        listed = (f"{word} fairness of {', '.join(names)}" for word, names in groups.items() if names)
+        return " and ".join(listed) or "no fairness"
+
+
 @aliases.attributes({"whom": "arguments_text"})
 @dataclass(frozen=True, slots=True)
 class Finding:
@@ -49,6 +93,10 @@ class Finding:
     """The arguments for which the property failed."""
     reasons: tuple[Reason, ...] = ()
     failure: Failure | None = None
+    location: Location | None = field(default=None, compare=False)
+    """The property, the @ends method that a deadlock fails, or the line that raised."""
+    fairness: Fairness | None = field(default=None, compare=False)
+    """Only for a lasso."""
 
     @property
     def arguments_text(self) -> str:
@@ -63,11 +111,13 @@ class Finding:
             "arguments": dict(self.arguments),
             "reasons": [{"condition": r.condition, "values": dict(r.values)} for r in self.reasons],
             "failure": asdict(self.failure) if self.failure else None,
+            "location": self.location._asdict() if self.location else None,
+            "fairness": asdict(self.fairness) if self.fairness else None,
         }
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Finding:
-        """Read the output of `to_json`."""
+        """Read the output of `to_json`, without the location and fairness: the model may have changed."""
         return cls(
             kind=data["kind"],
             name=data["name"],

@@ -9,12 +9,18 @@ from typing import TYPE_CHECKING, Final
 from dscheck._engine import Search
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW, name_views
-from dscheck.checker.rules.instances import GOAL, STEPS, TRIGGER, UNFAIR, WEAK
+from dscheck.checker.rules.instances import GOAL, STEPS, TRIGGER
 from dscheck.checker.rules.reduction.quotient import Quotient
-from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import State, is_same_state, state_at
-from dscheck.checker.traces.evidence import explain_state, format_arguments
+from dscheck.checker.traces.evidence import describe_violation, explain_state
+from dscheck.checker.traces.fairness import (
+    find_neglected_steps,
+    group_by_strength,
+    is_fair,
+    iter_successors,
+    list_fairness,
+)
 from dscheck.checker.traces.finding import Finding, Reason
 from dscheck.checker.traces.formulas import FormulaValues
 from dscheck.checker.traces.view_replay import ViewReplay
@@ -42,8 +48,7 @@ def explain_liveness(
     cycle = path[len(path) - 1 if loop is None else loop :]
     instance = system.instances[tree]
     if instance.kind == TEMPORAL:
-        reasons = tuple(_evaluate_formula(system, tree, path, loop).explain())
-        finding = Finding(TEMPORAL, instance.name, format_arguments(instance), reasons)
+        finding = describe_violation(instance, tuple(_evaluate_formula(system, tree, path, loop).explain()))
         if loop is None:
             return finding
     else:
@@ -53,6 +58,10 @@ def explain_liveness(
         finding = replace(finding, reasons=(*finding.reasons, *_describe_last_state(system, path)))
     if uses_view and system.model.declared(VIEW):
         finding = replace(finding, reasons=(*finding.reasons, *_describe_view(system, cycle, loop)))
+    if loop is not None:
+        neglected = find_neglected_steps(system, cycle, instance.args, by_label=instance.kind == TEMPORAL)
+        assumed = group_by_strength(list_fairness(system.model))
+        finding = replace(finding, fairness=replace(assumed, neglected=neglected))
     return finding
 
 
@@ -92,28 +101,12 @@ def evaluate_liveness(system: System, tree: int, state: State) -> int:
     return int(system.run(tree, observe_state(state), ()).result)
 
 
-def find_enabled_steps(system: System, state: State) -> dict[int, list[list[int]]]:
-    """Return the successors of a state by tree, without stuttering steps."""
-    successors = {
-        tree: [after for _, after in iter_successors(system, tree, state)] for tree in system.trees(*STEPS)
-    }
-    return {tree: after for tree, after in successors.items() if after}
-
-
-def iter_successors(system: System, tree: int, state: State) -> Iterator[tuple[list[int], list[int]]]:
-    """Yield the picks and the successor state of each non-stuttering outcome of a tree."""
-    current = system.encoding.slots.apply(state, [], [])
-    for run in system.runs(tree, state):
-        if run.leaf != DISABLED and run.error is None:
-            after = system.encoding.slots.apply(state, *run.effects)
-            if not is_same_state(after, current):
-                yield list(run.run.picks), after
-
-
 def _describe_last_state(system: System, path: Sequence[EngineStep]) -> Iterator[Reason]:
     """Yield the steps that are enabled in the last state, and the fault budgets that are used up."""
     (_, _, start), (_, _, end) = path[0], path[-1]
-    steps = (system.instances[tree] for tree in find_enabled_steps(system, end))
+    steps = (
+        system.instances[tree] for tree in system.trees(*STEPS) if any(iter_successors(system, tree, end))
+    )
     names = [step.label() for step in steps if not step.repeats_steps]
     yield Reason("enabled in the last state: " + (join_first(names, _MAX_LISTED_STEPS) or "nothing"))
     before, after = system.view(start), system.view(end)
@@ -141,7 +134,7 @@ def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], l
         return False
     if system.instances[tree].kind == TEMPORAL:
         is_violated = _evaluate_formula(system, tree, path, loop).is_violated
-        return is_violated and _is_fair(system, path[loop:], by_label=True)
+        return is_violated and is_fair(system, path[loop:], by_label=True)
     masks = [evaluate_liveness(system, tree, state) for _, _, state in path]
     has_goal = [bool(mask & GOAL) for mask in masks]
     match system.instances[tree].kind:
@@ -155,7 +148,7 @@ def _is_violating_lasso(system: System, tree: int, path: Sequence[EngineStep], l
             is_violated = any(
                 mask & TRIGGER and not any(has_goal[min(index, loop) :]) for index, mask in enumerate(masks)
             )
-    return is_violated and _is_fair(system, path[loop:])
+    return is_violated and is_fair(system, path[loop:])
 
 
 def _is_closed(system: System, cycle: Sequence[EngineStep]) -> bool:
@@ -193,28 +186,3 @@ def _is_goal_unreachable(system: System, tree: int, state: State) -> bool:
         )
     liveness = search.check_liveness([(tree, "recoverable")], [])
     return len(liveness.trace) == 1
-
-
-def _is_fair(system: System, path: Sequence[EngineStep], *, by_label: bool = False) -> bool:
-    """Return whether a cycle is fair.
-
-    It must take each weakly fair step that is always enabled, and each strongly fair step that is ever
-    enabled. Another step with the same effect counts as that step, unless `by_label`: a formula can
-    distinguish them.
-    """
-    states = [state for _, _, state in path]
-    system.add_batch_fairness()
-    enabled_by_state = [find_enabled_steps(system, state) for state in states[:-1] or states]
-    for tree in {tree for enabled in enabled_by_state for tree in enabled}:
-        fairness = system.instances[tree].fairness
-        is_enabled = [tree in enabled for enabled in enabled_by_state]
-        is_required = fairness != UNFAIR and (all(is_enabled) or fairness != WEAK)
-        is_taken = any(
-            is_same_state(after, successor)
-            for enabled, (step, _, after) in zip(enabled_by_state, path[1:], strict=False)
-            if not by_label or system.instances[step].label() == system.instances[tree].label()
-            for successor in enabled.get(tree, ())
-        )
-        if is_required and not is_taken:
-            return False
-    return True

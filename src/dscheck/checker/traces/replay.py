@@ -17,7 +17,7 @@ from dscheck.checker.traces.from_engine import build_step, build_trace, count_me
 from dscheck.checker.traces.operations import explain_operations
 from dscheck.checker.traces.pictures.page import render_evidence, render_trace_page
 from dscheck.checker.traces.reproduce import reproduce_finding
-from dscheck.checker.traces.terminal import format_counterexample
+from dscheck.checker.traces.terminal import format_counterexample, list_facts
 from dscheck.checker.traces.trace import Step, Trace
 from dscheck.common.errors import DscheckError, HiddenState
 from dscheck.common.outcome import Outcome
@@ -72,6 +72,10 @@ class Replay(Outcome):
     """The reason why a saved step could not be taken; None if all could."""
     revision_note: str = ""
     """A warning, if the catalogue has a later revision of the model."""
+    shows_states: bool = False
+    """Whether the report has the full first and last state of the trace."""
+    folds_rounds: bool = True
+    """Whether the report folds the repeated rounds of a long trace."""
 
     @property
     def verdict(self) -> Verdict:
@@ -93,9 +97,12 @@ class Replay(Outcome):
         facts += [Fact("changed", difference) for difference in self.differences]
         if self.obstacle is not None:
             facts.append(Fact("stopped", f"step {len(self.trace.steps) + 1}: {self.obstacle}"))
+        if self.finding is not None:
+            facts += list_facts(self.finding)
+        options = {"shows_states": self.shows_states, "folds_rounds": self.folds_rounds}
         evidence = Figure(
-            lambda: render_evidence(self.trace, self.finding),
-            fallback=[Preformatted(format_counterexample(self.trace, self.finding))],
+            lambda: render_evidence(self.trace, self.finding, **options),
+            fallback=[Preformatted(format_counterexample(self.trace, self.finding, **options))],
         )
         return Report(self.sentence(), self.verdict, [Facts(facts), evidence])
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from dscheck._engine import Search
@@ -10,7 +11,7 @@ from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.checker.rules.slot import state_at
-from dscheck.checker.traces.evidence import build_finding, explain_abstract_step, explain_step
+from dscheck.checker.traces.evidence import build_finding, explain_step
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.from_engine import format_variables
 from dscheck.checker.traces.liveness import explain_liveness, is_violation
@@ -57,8 +58,8 @@ def _reproduce_refinement(system: System, path: Sequence[EngineStep], finding: F
     reached = [format_variables(spec, search.state(index)) for index in range(count)]
     if format_variables(spec, system.abstract_state(after)) in reached:
         return None
-    reason = explain_abstract_step(system, before, after)
-    return Finding("refines", finding.name, reasons=(reason,)), ("refines", -1, [])
+    engine_finding: EngineFinding = ("refines", -1, [])
+    return replace(build_finding(system, path, engine_finding), name=finding.name), engine_finding
 
 
 def _reproduce_initial(system: System, path: Sequence[EngineStep]) -> Violation:

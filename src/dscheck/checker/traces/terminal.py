@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.traces.rounds import LONG_TRACE_LINES, Fold, find_folds
+from dscheck.common.files import make_relative
+from dscheck.common.formatting import plural
+from dscheck.common.option_names import format_option
+from dscheck.common.report.tree import Fact
 from dscheck.common.text import Line
 
 if TYPE_CHECKING:
@@ -12,16 +18,46 @@ if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Step, Trace
 
 
-def format_trace(trace: Trace) -> Iterator[Line]:
+_MAX_NEGLECTED_STEPS: Final = 2
+_BLANK: Final = Line("plain", "")
+
+
+def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
     """Yield each step with its changes. The initial state is shown only if set-up chose or sent something."""
     if trace.free or trace.in_flight:
         yield Line("step", "  0  set-up")
         yield from format_start(trace)
+    folds_by_step, folded_until = {fold.first: fold for fold in folds}, 0
     for number, step in enumerate(trace.steps, 1):
         if trace.loop == number - 1:
             yield Line("heading", "     the following steps repeat forever:")
-        yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
-        yield from format_step(step)
+        if fold := folds_by_step.get(number):
+            yield from _format_fold(fold)
+            folded_until = fold.last
+        if number > folded_until:
+            yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
+            yield from format_step(step)
+
+
+def _format_fold(fold: Fold) -> Iterator[Line]:
+    is_single = fold.example == fold.first - 1
+    example = f"step {fold.example}" if is_single else f"steps {fold.example} to {fold.first - 1}"
+    rounds = plural(fold.rounds, "more round")
+    yield Line("warning", f"  :  steps {fold.first} to {fold.last} are {rounds} like {example}")
+    yield Line("warning", f"  :  from round to round, {fold.differences}")
+
+
+def _is_long(trace: Trace) -> bool:
+    return any(islice(format_trace(trace), LONG_TRACE_LINES, None))
+
+
+def list_folds(trace: Trace) -> list[Fold]:
+    """Return the repeated rounds of a long trace. No fold crosses the start of a lasso's cycle."""
+    if not _is_long(trace):
+        return []
+    texts = [[step.label, *(line.text for line in format_step(step))] for step in trace.steps]
+    loop = trace.loop or 0
+    return [*find_folds(texts[:loop], 1, trace.nodes), *find_folds(texts[loop:], loop + 1, trace.nodes)]
 
 
 def format_start(trace: Trace) -> Iterator[Line]:
@@ -52,12 +88,58 @@ def format_step(step: Step) -> Iterator[Line]:
         yield Line(role(message, "sent"), f"     + {message}")
 
 
-def format_counterexample(trace: Trace, finding: Finding | None) -> list[Line]:
-    """Return the trace, followed by the violation at its end if there is one."""
-    lines = list(format_trace(trace))
-    if finding is not None:
-        lines += format_finding(finding)
-    return lines
+def format_counterexample(
+    trace: Trace, finding: Finding | None, *, shows_states: bool = False, folds_rounds: bool = False
+) -> list[Line]:
+    """Return the trace, followed by the violation if there is one. A long trace also starts with that."""
+    reason = [] if finding is None else list(format_finding(finding))
+    folds = list_folds(trace) if folds_rounds else []
+    lines = list(format_trace(trace, folds))
+    if shows_states:
+        first, last = _format_states(trace)
+        lines = [*first, _BLANK, *lines, _BLANK, *last] if lines else first
+    if folds:
+        hidden = sum(fold.last - fold.first + 1 for fold in folds)
+        option = format_option("all_steps", "True")
+        lines = [Line("note", f"     {plural(hidden, 'step')} are folded; {option} shows them"), *lines]
+    if reason and _is_long(trace):
+        where = "at the end of the trace" if trace.loop is None else "in its loop"
+        lines = [Line("heading", f"     the violation, {where}:"), *reason[1:], _BLANK, *lines]
+    return [*lines, *reason]
+
+
+def _format_states(trace: Trace) -> tuple[list[Line], list[Line]]:
+    """Return all variables and messages of the first and of the last state."""
+
+    def format_state(title: str, variables: Mapping[str, str], messages: Sequence[object]) -> list[Line]:
+        return [
+            Line("heading", f"     {title}:"),
+            *(Line("change", f"       {name} = {value}") for name, value in variables.items()),
+            *(Line("sent", f"       in flight: {message}") for message in messages),
+        ]
+
+    return (
+        format_state("the first state", trace.start, trace.in_flight),
+        format_state("the last state", trace.end, trace.in_flight_at_end),
+    )
+
+
+def list_facts(finding: Finding) -> list[Fact]:
+    """Return the rows of a report for the fairness of a lasso, and for the place of the property."""
+    facts = []
+    if fairness := finding.fairness:
+        unfair = f"; none of {', '.join(fairness.unfair)}" if fairness.unfair else ""
+        is_any_fair = fairness.weak or fairness.strong
+        facts.append(Fact("assumed", fairness.format_assumption() + (unfair if is_any_fair else "")))
+        for step in fairness.neglected[:_MAX_NEGLECTED_STEPS]:
+            verb = "stays" if step.strength == "weak" else "becomes"
+            fault = f"{step.label} {verb} enabled in the loop, and is never taken"
+            facts.append(
+                Fact("fairness", f"{fault}: {step.decorator} on {step.name} would exclude this loop")
+            )
+    if finding.location is not None and finding.failure is None:  # a failure shows its own line
+        facts.append(Fact("property", f"{make_relative(finding.location.file)}:{finding.location.line}"))
+    return facts
 
 
 def format_caption(finding: Finding) -> str:
@@ -71,7 +153,7 @@ def format_caption(finding: Finding) -> str:
 def format_finding(finding: Finding) -> Iterator[Line]:
     """Yield the failed part of the property with its values, or the model's exception."""
     if finding.reasons or finding.failure:
-        yield Line("plain", "")
+        yield _BLANK
     if caption := format_caption(finding):
         yield Line("bad", f"     {caption}")
     for reason in finding.reasons:

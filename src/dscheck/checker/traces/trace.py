@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import astuple, dataclass, field
 from typing import Any
@@ -169,6 +170,29 @@ class Trace:
         for step in self.steps:
             state = state | {change.variable: change.after for change in step.changes}
             yield state
+
+    def messages(self) -> Iterator[tuple[TraceMessage, ...]]:
+        """Yield the messages in flight at the start and after each step, the oldest first."""
+        messages = list(self.in_flight)
+        yield tuple(messages)
+        for step in self.steps:
+            for message in step.removed:
+                if message in messages:  # older results lack `in_flight`
+                    messages.remove(message)
+            messages += step.sent
+            yield tuple(messages)
+
+    @property
+    def in_flight_at_end(self) -> tuple[TraceMessage, ...]:
+        return deque(self.messages(), maxlen=1)[0]
+
+    @property
+    def end(self) -> Mapping[str, str]:
+        """Every variable of the last state."""
+        return {
+            **self.start,
+            **{change.variable: change.after for step in self.steps for change in step.changes},
+        }
 
     def to_json(self) -> dict[str, Any]:
         """Return the trace as JSON-compatible data."""

@@ -6,6 +6,7 @@ import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -14,6 +15,7 @@ import click
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.revisions import find_needed_revision
+from dscheck.checker.search.request import ALL_STEPS, VERBOSE
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import (
@@ -27,6 +29,7 @@ from dscheck.checker.traces.terminal import format_finding, format_step
 from dscheck.checker.traces.trace import Trace
 from dscheck.cli.loading import is_trusted, load
 from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.completion import complete_models
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
@@ -52,6 +55,8 @@ _KEYS: Final = {
 """The number of steps by which each key moves in `--step`. The escape sequences are the arrow keys."""
 _HELP: Final = "Enter: next step   b: back   s: show state   q: quit"
 _STATE_MARGIN: Final = " " * 7
+_NO_REPORT: Final = ({"step": True, "output_html": False}, {"as_test": True, "output_html": False})
+"""The cases in which the trace is neither printed as a whole nor written as a page."""
 
 
 @click.command(cls=SectionedCommand, no_args_is_help=True)
@@ -75,6 +80,8 @@ _STATE_MARGIN: Final = " " * 7
     help="New folder for this run and its logs.",
 )
 @_outputs
+@derive_option("verbose", VERBOSE._replace(no_effect=_NO_REPORT), default=False)
+@derive_option("all_steps", ALL_STEPS._replace(no_effect=_NO_REPORT), default=False)
 @click.pass_context
 def replay(
     ctx: click.Context, /, file: Path, model: str | None, step: bool, as_test: bool, **options: Any
@@ -91,9 +98,10 @@ def replay(
     not prove the model correct.
     """
     simulation_options = {name: options.pop(name) for name in ("command", "workload", "into")}
+    verbose, all_steps = options.pop("verbose"), options.pop("all_steps")
     if file.is_dir() or any(simulation_options.values()):
         output_files = _outputs.pop_files(options, inputs=[file])
-        if model or step or as_test or output_files.keys() - {"html"}:
+        if model or step or as_test or verbose or all_steps or output_files.keys() - {"html"}:
             raise click.UsageError("a simulated run takes only --workload, --into, --html and -- COMMAND")
         if file.is_dir() and _is_recorded(file):
             if output_files or simulation_options["command"] or simulation_options["workload"]:
@@ -110,7 +118,9 @@ def replay(
     output_files = _outputs.pop_files(options, inputs=[file])
     with located_errors(model_class):
         instance = model_class(**origin["params"])
-        outcome = replay_saved(saved, instance, file)
+        outcome = replace(
+            replay_saved(saved, instance, file), shows_states=verbose, folds_rounds=not all_steps
+        )
     _outputs.write(outcome, output_files)
     if as_test:
         _print_test(saved, outcome, find_needed_revision(type(instance), read_saved_revision(saved)))

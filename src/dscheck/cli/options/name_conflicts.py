@@ -9,27 +9,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from copy import copy
 from itertools import zip_longest
-from typing import Final
 
 import click
 
 from dscheck.cli.options.sections import SectionedOption
-from dscheck.common.option_names import qualify_flag
-
-_RESERVED: Final = {
-    "explore": "mutant property deadlock no-deadlock audit coverage engine layers no-layers depth states "
-    "time memory workers walks length seed json html svg mermaid dot sarif junit progress no-progress",
-    "graph": "mutant depth limit svg dot graphml",
-    "mutate": "mutant",
-    "prove": "mutant property k houdini search time memory json html progress no-progress",
-    "sweep": "mutants depth time memory jobs into json",
-}
-"""The reserved flags of each command. Never add one: that would break models with a parameter so named."""
+from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
 
 
 def reserved(command: click.Command) -> set[str]:
     """Return the flags that no model can take from a command."""
-    return {f"--{name}" for name in f"help {_RESERVED.get(command.name or '', '')}".split()}
+    return {"--help", *RESERVED_FLAGS.get(command.name or "", ())}
 
 
 def merge_options(

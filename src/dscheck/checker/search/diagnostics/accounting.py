@@ -10,7 +10,7 @@ from dscheck.checker.notation.revisions import find_revision, list_missing_prope
 from dscheck.checker.notation.variables import variables_of
 from dscheck.checker.notation.views import name_views
 from dscheck.checker.rules.faults import can_happen
-from dscheck.checker.rules.instances import STRONG, UNFAIR, WEAK, declared_fairness
+from dscheck.checker.rules.instances import UNFAIR
 from dscheck.checker.search.diagnostics.properties import NO_OPERATION
 from dscheck.checker.search.omissions import FAILED_ADVISORY
 from dscheck.common.account import Account, Doubt, Exercise, Omission
@@ -86,22 +86,17 @@ def _describe_liveness_assumptions(
 
     All fair actions are listed, however many: any of them may be an adversary's step.
     """
-    fairness = dict.fromkeys(("restart", "heal"), WEAK)
-    fairness |= {
-        method.name: declared_fairness(method)
-        for kind in ("action", "receive")
-        for method in model.declared(kind)
-    }
+    if not any(kind in kinds for kind in LIVENESS):
+        return
+    from dscheck.checker.traces.fairness import group_by_strength, list_fairness
+
+    fairness = list_fairness(model)
     fair = {name: fairness[name] for name, count in taken.items() if count != 0 and name in fairness}
     fair = {name: strength for name, strength in fair.items() if strength != UNFAIR}
     needs_fairness = any(kind in kinds for kind in NEED_FAIRNESS)
     if needs_fairness and fair:
-        groups = {
-            word: [name for name in fair if fair[name] == strength]
-            for word, strength in (("weak", WEAK), ("strong", STRONG))
-        }
-        listed = (f"{word} fairness of {', '.join(names)}" for word, names in groups.items() if names)
-        yield f"{' and '.join(listed)} (write fair=False on an action that need never happen)"
+        assumption = group_by_strength(fair).format_assumption()
+        yield f"{assumption} (write fair=False on an action that need never happen)"
     handlers = [method.name for method in model.declared("receive") if taken.get(method.name) != 0]
     needs_delivery = "recoverable" in kinds or (needs_fairness and not fair.keys().isdisjoint(handlers))
     if model.network == "persistent" and handlers and needs_delivery:

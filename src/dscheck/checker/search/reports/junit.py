@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from dscheck.checker.search.reports.sarif import make_relative
+from dscheck.common.files import make_relative
 from dscheck.common.report.junit import render_suite
 from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
 
+from dscheck.checker.traces.finding import Location
+from dscheck.checker.traces.terminal import list_facts, list_folds
+from dscheck.common.files import make_relative
 from dscheck.common.verdict import Verdict
+from dscheck.common.version import version
 
 if TYPE_CHECKING:
-    from dscheck.checker.search.diagnostics.properties import CheckedProperty
     from dscheck.checker.search.result import Result
+    from dscheck.checker.traces.trace import Trace
 
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 _LEVELS: Final = {Verdict.VIOLATED: "error", Verdict.INVALID: "error", Verdict.UNDECIDED: "warning"}
@@ -19,16 +22,19 @@ _LEVELS: Final = {Verdict.VIOLATED: "error", Verdict.INVALID: "error", Verdict.U
 
 def render_sarif(result: Result) -> str:
     """Return the file's text: a rule per property, and a result per violation or undecided property."""
+    invocation: dict[str, Any] = {"executionSuccessful": result.verdict is not Verdict.INVALID}
+    if result.invocation is not None:
+        invocation["commandLine"] = str(result.invocation)
     run = {
         "tool": {
             "driver": {
                 "name": "dscheck",
-                "version": result.to_json()["dscheck"],
+                "version": version(),
                 "rules": [{"id": checked.name, "name": checked.kind} for checked in result.properties],
             }
         },
         "results": _build_results(result),
-        "invocations": [{"executionSuccessful": result.verdict is not Verdict.INVALID}],
+        "invocations": [invocation],
         "properties": {"account": result.account.to_json()},
     }
     return json.dumps({"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}, indent=1) + "\n"
@@ -41,7 +47,7 @@ def _build_results(result: Result) -> list[dict[str, Any]]:
             "ruleId": checked.name,
             "level": "warning" if result.verdict is Verdict.UNDECIDED else "note",
             "message": {"text": f"{checked.name} is undecided: {result.undecided[checked.name]}"},
-            "locations": [{"physicalLocation": _locate(result, checked)}],
+            "locations": [{"physicalLocation": _locate(result, Location(checked.file, checked.line))}],
         }
         for checked in result.properties
         if checked.name in result.undecided
@@ -56,29 +62,35 @@ def _build_results(result: Result) -> list[dict[str, Any]]:
 
 def _build_verdict_entry(result: Result) -> dict[str, Any]:
     finding = result.finding
-    violated = [p for p in result.properties if finding is not None and p.name == finding.name]
     entry: dict[str, Any] = {
         "ruleId": finding.name if finding is not None else "undecided",
         "level": _LEVELS[result.verdict],
         "message": {"text": result.sentence()},
-        "locations": [{"physicalLocation": _locate(result, violated[0] if violated else None)}],
+        "locations": [{"physicalLocation": _locate(result, finding.location if finding else None)}],
     }
-    if result.trace is not None:
-        steps = [{"location": {"message": {"text": step.label}}} for step in result.trace.steps]
-        entry["codeFlows"] = [{"threadFlows": [{"locations": steps}]}] if steps else []
+    if finding is not None and result.trace is not None:
+        flow: dict[str, Any] = {"threadFlows": [{"locations": _list_steps(result.trace)}]}
+        if finding.fairness is not None:
+            flow["message"] = {
+                "text": "\n".join(f"{fact.label}: {fact.text}" for fact in list_facts(finding))
+            }
+        entry["codeFlows"] = [flow] if result.trace.steps else []
     return entry
 
 
-def _locate(result: Result, checked: CheckedProperty | None) -> dict[str, Any]:
-    """Return the location of a property or, without one, the model's file."""
-    file = checked.file if checked is not None else result.origin.file or result.origin.module
+def _list_steps(trace: Trace) -> list[dict[str, Any]]:
+    """Return all steps. Those of folded rounds are unimportant, which lets a viewer hide them."""
+    steps: list[dict[str, Any]] = [{"location": {"message": {"text": step.label}}} for step in trace.steps]
+    for fold in list_folds(trace):
+        for step in steps[fold.first - 1 : fold.last]:
+            step["importance"] = "unimportant"
+    return steps
+
+
+def _locate(result: Result, place: Location | None) -> dict[str, Any]:
+    """Return the location of a line or, without one, the model's file."""
+    file = place.file if place is not None else result.origin.file or result.origin.module
     location: dict[str, Any] = {"artifactLocation": {"uri": quote(make_relative(file))}}
-    if checked is not None:
-        location["region"] = {"startLine": checked.line}
+    if place is not None:
+        location["region"] = {"startLine": place.line}
     return location
-
-
-def make_relative(file: str) -> str:
-    """Return the path relative to the working directory if it is inside it, as code hosts expect."""
-    path = Path(file)
-    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else path.as_posix()

@@ -17,8 +17,9 @@ from dscheck.checker.search.temporal.liveness import (
     LivenessResult,
     find_untested,
 )
+from dscheck.checker.traces.fairness import iter_successors
 from dscheck.checker.traces.from_engine import build_trace
-from dscheck.checker.traces.liveness import explain_liveness, is_violation, iter_successors
+from dscheck.checker.traces.liveness import explain_liveness, is_violation
 
 if TYPE_CHECKING:
     from dscheck._engine import StateSet

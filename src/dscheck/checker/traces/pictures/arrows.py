@@ -76,13 +76,5 @@ def _match_arrival(
 
 
 def iter_in_flight(trace: Trace) -> Iterator[list[str]]:
-    """Yield the formatted messages in flight at the start and after each step."""
-    messages = list(map(str, trace.in_flight))
-    yield messages
-    for step in trace.steps:
-        messages = list(messages)
-        for message in step.removed:
-            if str(message) in messages:
-                messages.remove(str(message))
-        messages += map(str, step.sent)
-        yield messages
+    """Return the formatted messages in flight at the start and after each step."""
+    return (list(map(str, messages)) for messages in trace.messages())

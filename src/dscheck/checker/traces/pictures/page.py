@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.traces.pictures import sequence
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
-from dscheck.checker.traces.terminal import format_caption, format_step
+from dscheck.checker.traces.terminal import format_caption, format_step, format_trace, list_folds
 from dscheck.common.formatting import plural
 from dscheck.common.report import html
-from dscheck.common.report.tree import Paragraph, Report
+from dscheck.common.report.tree import Paragraph, Preformatted, Report, Row, Section, Table
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.finding import Finding
@@ -30,11 +30,18 @@ def render_trace_page(report: Report, trace: Trace | None) -> str:
     return html.render_page(report, __package__, data)
 
 
-def render_evidence(trace: Trace | None, finding: Finding | None) -> str:
+def render_evidence(
+    trace: Trace | None, finding: Finding | None, *, shows_states: bool = False, folds_rounds: bool = False
+) -> str:
     """Return the HTML of the finding and of the trace's diagram, for a `Figure` of such a page."""
     parts: list[str] = []
     if finding is not None:
         parts += _render_finding(finding)
+    if trace is not None and shows_states:
+        parts.append(_render_states(trace))
+    if trace is not None and folds_rounds and (folds := list_folds(trace)):
+        steps = Preformatted(list(format_trace(trace, folds)))
+        parts.append(html.render_block(Section("The steps, with repeated rounds folded", [steps])))
     if trace is not None and trace.steps:
         parts += _render_diagram(trace, finding)
     return "\n".join(parts)
@@ -59,6 +66,15 @@ def _render_finding(finding: Finding) -> Iterator[str]:
     yield "</section>"
 
 
+def _render_states(trace: Trace) -> str:
+    """Render the first and the last state side by side."""
+    rows = [Row([name, trace.start.get(name, ""), value]) for name, value in trace.end.items()]
+    messages = ["; ".join(map(str, in_flight)) for in_flight in (trace.in_flight, trace.in_flight_at_end)]
+    if any(messages):
+        rows.append(Row(["in flight", *messages]))
+    return html.render_block(Section("States", [Table(["variable", "first", "last"], rows)]))
+
+
 def _render_diagram(trace: Trace, finding: Finding | None) -> Iterator[str]:
     count = len(trace.steps)
     left_out = f", the last {sequence.MAX_STEPS} of them drawn" if count > sequence.MAX_STEPS else ""
@@ -79,7 +95,7 @@ def _render_diagram(trace: Trace, finding: Finding | None) -> Iterator[str]:
 
 def _format_spent_budgets(trace: Trace) -> Iterator[str]:
     """Yield how much of each fault budget the trace uses."""
-    *_, last = trace.states()
+    last = trace.end
     for name in trace.budgets:
         before, after = int(trace.start[name]), int(last[name])
         if before != after:

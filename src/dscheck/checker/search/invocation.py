@@ -1,0 +1,109 @@
+"""The command, or else the Python call, that repeats a search and finds the same counterexample."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import Any, Final
+
+from dscheck.checker.catalogue import Reference, find_reference, format_path
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.revisions import find_original, find_pinned_revision
+from dscheck.checker.search.request import UNLIMITED_WALKS, Request, checks_deadlock
+from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
+
+_OMITTED: Final = ("time", "memory", "disk", "cluster", "omission")
+"""The fields of a request that suit one machine, or that a search fills in. None selects a counterexample."""
+
+
+@dataclass(frozen=True, slots=True)
+class Invocation:
+    """The arguments of a search that differ from their defaults."""
+
+    model: str
+    revision: int | None
+    """The revision that `at_revision` has selected, if the class is its result."""
+    reference: Reference | None
+    """None if the command line cannot run the model."""
+    params: Mapping[str, Any]
+    options: Mapping[str, Any]
+    param_flags: frozenset[str]
+    """The flags that the model's parameters take from the command's options."""
+
+    def __str__(self) -> str:
+        return self._format_call() if self.reference is None else " ".join(self._list_words(self.reference))
+
+    def _format_call(self) -> str:
+        cls = self.model if self.revision is None else f"at_revision({self.model}, {self.revision})"
+        params = ", ".join(f"{name}={value!r}" for name, value in self.params.items())
+        options = "".join(f", {name}={value!r}" for name, value in self.options.items())
+        return f"explore({cls}({params}){options})"
+
+    def _list_words(self, reference: Reference) -> Iterator[str]:
+        yield "dscheck explore"
+        yield _quote(f"{reference.file}:{reference.name}" if reference.name else reference.file)
+        if reference.mutant:
+            yield _format_option("--mutant", reference.mutant)
+        yield from (_format_option(_spell(name, value), value) for name, value in self.params.items())
+        for name, value in self.options.items():
+            if name == "properties":
+                yield from (_format_option("--property", one) for one in value)
+            elif name == "walks" and value == UNLIMITED_WALKS:
+                yield "--walks"
+            else:
+                flag = _spell(name, value)
+                yield _format_option(qualify_flag(flag) if _spell(name) in self.param_flags else flag, value)
+
+
+def build_invocation(model: Model, request: Request, engine: str, *, is_resumable: bool) -> Invocation:
+    """Describe a search. `engine` has found the counterexample; another one may find a different one.
+
+    The path of a resumable search is absolute, because `dscheck resume` changes the working directory.
+    """
+    cls = find_original(type(model))
+    values = {field.name: getattr(request, field.name) for field in fields(request)}
+    values.update(engine=engine, properties=request.selected)
+    if engine == "explicit":
+        values.update(layers=None)
+    defaults = {field.name: field.default for field in fields(request)} | {"deadlock": checks_deadlock(cls)}
+    options = {
+        name: value for name, value in values.items() if name not in _OMITTED and value != defaults[name]
+    }
+    flags = frozenset(map(_spell, cls.parameters()))
+    reference = find_reference(cls)
+    if flags & RESERVED_FLAGS["explore"] or options.get("properties") == ():  # only Python allows these
+        reference = None
+    if reference is not None and reference.file.endswith(".py") and not is_resumable:
+        path, folder = Path(reference.file), Path.cwd()
+        if path.is_relative_to(folder):
+            reference = Reference(format_path(path.relative_to(folder)), reference.name, reference.mutant)
+    default_params = {name: param.default for name, param in cls.parameters().items()}
+    if reference is not None and cls.caught:
+        default_params.update(cls.caught.params)
+    params = {name: value for name, value in model.params.items() if value != default_params.get(name, value)}
+    return Invocation(cls.__name__, find_pinned_revision(cls), reference, params, options, flags)
+
+
+def _spell(name: str, value: object = True) -> str:
+    return f"--{'no-' if value is False else ''}{name.replace('_', '-')}"
+
+
+def _format_option(flag: str, value: object) -> str:
+    if isinstance(value, bool):
+        return flag
+    text = str(value)
+    return f"{flag}{'=' if text.startswith('-') else ' '}{_quote(text)}"
+
+
+def _quote(word: str) -> str:
+    """Quote a word for a shell. Reports escape unprintable characters, so these need `$'...'`."""
+    if word.isprintable():
+        return shlex.quote(word)
+    plain = (
+        chr(byte) if 32 <= byte < 127 and byte not in b"'\\" else f"\\{byte:03o}"
+        for byte in os.fsencode(word)
+    )
+    return f"$'{''.join(plain)}'"

@@ -1,0 +1,228 @@
+"""Detection of the repeated rounds of a trace, such as those in which the tickets of a bakery grow.
+
+Rounds are consecutive runs of steps that print the same text, apart from numbers. The number in a node's name
+counts too, so a round may move from `s1` to `s2`. Rounds may contain rounds, also a growing count of them.
+
+Regular rounds are found first. In these, each number changes by a constant, so the first and the last round
+determine all others, and a counter that wraps or jumps ends the repetition. Among the remaining steps, a
+number may also rise or fall by varying amounts, and nodes may swap their parts from round to round.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from itertools import accumulate, groupby, pairwise
+from typing import Final, NamedTuple
+
+from dscheck.common.formatting import join_first
+
+LONG_TRACE_LINES: Final = 100
+"""A trace with more lines is folded, and its reason comes first."""
+_MIN_ROUNDS: Final = 4
+_MIN_FOLDED_LINES: Final = 12
+_MAX_PERIOD: Final = 1_000
+"""The most parts of a round; inner rounds count as one."""
+_NUMBER: Final = re.compile(r"((?<![\w)])-[1-9][0-9]{0,17}|0|[1-9][0-9]{0,17})")
+_WORD_END: Final = re.compile(r"\w*\Z")
+_SUBJECT: Final = re.compile(r"[\w.]+")
+_MAX_LISTED_SUBJECTS: Final = 6
+
+
+class _Number(NamedTuple):
+    value: int
+    subject: str
+    """The variable, message or step in whose line it is."""
+    node: str = ""
+    """The node whose name it ends, if any."""
+
+
+_Fits = Callable[[_Number, _Number, _Number], bool]
+"""Tests the values of one number in three consecutive rounds."""
+
+
+class _Part(NamedTuple):
+    """One step, or several rounds in a row."""
+
+    first: int
+    last: int
+    """The numbers of its first and last step."""
+    shape: int
+    """Equal for the parts that differ only in their `numbers`."""
+    numbers: tuple[_Number, ...]
+    rounds: tuple[tuple[_Part, ...], ...] = ()
+    """Empty for one step."""
+
+
+class Fold(NamedTuple):
+    """The rounds between the first and the last of a repetition, which a report may leave out."""
+
+    first: int
+    last: int
+    """The numbers of their first and last step."""
+    rounds: int
+    example: int
+    """The first step of the round before them."""
+    differences: str
+    """How each round differs from the one before it."""
+
+
+def find_folds(texts: Sequence[Sequence[str]], first: int, nodes: Collection[str]) -> list[Fold]:
+    """Return disjoint folds in order. `texts` has the lines of each step, from number `first` on."""
+    finder = _Finder(frozenset(nodes))
+    steps = [finder.parse_step(number, lines) for number, lines in enumerate(texts, first)]
+    lines_before = dict(enumerate(accumulate(map(len, texts), initial=0), first))
+
+    def count_shown(folds: Sequence[Fold]) -> int:
+        hidden = sum(lines_before[fold.last + 1] - lines_before[fold.first] for fold in folds)
+        return lines_before[first + len(texts)] - hidden
+
+    folds = list(_select_folds(finder.group(steps, (_is_regular, _is_monotonic)), lines_before))
+    if count_shown(folds) <= LONG_TRACE_LINES:
+        return folds
+    # If nodes take turns at random, short stretches are regular by chance, and break up the repetition.
+    permuted = list(_select_folds(finder.group(steps, (_is_permuted, _is_monotonic)), lines_before))
+    return min(folds, permuted, key=count_shown)
+
+
+def _select_folds(parts: Iterable[_Part], lines_before: Mapping[int, int]) -> Iterator[Fold]:
+    """Yield the folds that save enough lines, except those within another. `lines_before` is by step."""
+    for part in parts:
+        if not part.rounds:
+            continue
+        start, end = part.rounds[1][0].first, part.rounds[-2][-1].last
+        if lines_before[end + 1] - lines_before[start] < _MIN_FOLDED_LINES:
+            continue
+        yield from _select_folds(part.rounds[0], lines_before)
+        yield Fold(start, end, len(part.rounds) - 2, part.first, _describe_differences(part))
+        yield from _select_folds(part.rounds[-1], lines_before)
+
+
+def _describe_differences(part: _Part) -> str:
+    """Return how each round of a part differs from the one before it."""
+    subjects: dict[str, dict[str, None]] = {}
+    node_change = ""
+    for column in zip(*map(_list_numbers, part.rounds), strict=True):
+        changes = {after.value - before.value for before, after in pairwise(column)}
+        if changes == {0}:
+            continue
+        if not column[0].node:
+            low, high = sorted((abs(min(changes)), abs(max(changes))))
+            amount = f"{low:,}" if low == high else f"{low:,} to {high:,}"
+            change = f"{'rise' if min(changes) > 0 else 'fall'} by {amount}"
+            subjects.setdefault(change, {})[column[0].subject] = None
+        elif len(changes) > 1:
+            node_change = "the nodes vary"
+        elif not node_change:
+            node_change = f"{column[0].node} becomes {column[1].node}, and so on"
+    phrases = [
+        f"numbers in {join_first(list(names), _MAX_LISTED_SUBJECTS)} {change}"
+        for change, names in subjects.items()
+    ]
+    return "; ".join(filter(None, [node_change, *phrases])) or "nothing differs"
+
+
+def _is_regular(a: _Number, b: _Number, c: _Number) -> bool:
+    return b.value - a.value == c.value - b.value
+
+
+def _is_permuted(a: _Number, b: _Number, c: _Number) -> bool:
+    return bool(a.node and b.node and c.node) or _is_regular(a, b, c)
+
+
+def _is_monotonic(a: _Number, b: _Number, c: _Number) -> bool:
+    return _is_permuted(a, b, c) or (b.value - a.value) * (c.value - b.value) > 0
+
+
+def _list_numbers(parts: Sequence[_Part]) -> list[_Number]:
+    return [number for part in parts for number in part.numbers]
+
+
+def _list_roles(parts: Sequence[_Part]) -> list[int]:
+    """Number the nodes of a round by first mention. Equal lists mean the same round with other names."""
+    roles: dict[str, int] = {}
+    return [roles.setdefault(number.node, len(roles)) for number in _list_numbers(parts) if number.node]
+
+
+class _Finder:
+    """Builds the parts of one trace."""
+
+    def __init__(self, nodes: Collection[str]) -> None:
+        self._nodes = nodes
+        self._shapes: dict[Hashable, int] = {}
+
+    def _intern(self, shape: Hashable) -> int:
+        return self._shapes.setdefault(shape, len(self._shapes))
+
+    def parse_step(self, number: int, lines: Sequence[str]) -> _Part:
+        shape, numbers = [], []
+        for line in lines:
+            pieces = _NUMBER.split(line)
+            subject = match[0] if (match := _SUBJECT.search(line)) else ""
+            shape.append(tuple(pieces[::2]))
+            for before, digits in zip(pieces[::2], pieces[1::2], strict=False):
+                word = match[0] + digits if (match := _WORD_END.search(before)) else ""
+                numbers.append(_Number(int(digits), subject, word if word in self._nodes else ""))
+        return _Part(number, number, self._intern(tuple(shape)), tuple(numbers))
+
+    def group(self, parts: list[_Part], rules: Iterable[_Fits]) -> list[_Part]:
+        """Join rounds by one rule after the other, the shortest rounds first."""
+        for fits in rules:
+            period = 1
+            while period <= min(len(parts) // _MIN_ROUNDS, _MAX_PERIOD):
+                joined = self._join_runs(parts, period, fits)
+                period = 1 if len(joined) < len(parts) else period + 1
+                parts = joined
+        return parts
+
+    def _join_runs(self, parts: list[_Part], period: int, fits: _Fits) -> list[_Part]:
+        """Replace each run of enough rounds of `period` parts by one part."""
+        folded: list[_Part] = []
+        done = 0
+        for start, end in _find_runs(parts, period, fits):
+            rounds = [tuple(parts[at : at + period]) for at in range(start, end, period)]
+            folded += parts[done:start]
+            done = end
+            # If any node could stand for any other, a round in which two of them race would be hidden.
+            groups = (
+                [rounds] if fits is _is_regular else [list(run) for _, run in groupby(rounds, _list_roles)]
+            )
+            for group in groups:
+                if len(group) >= _MIN_ROUNDS:
+                    folded.append(self._join(group, fits))
+                else:
+                    folded += (part for one in group for part in one)
+        return folded + parts[done:] if done else parts
+
+    def _join(self, rounds: Sequence[tuple[_Part, ...]], fits: _Fits) -> _Part:
+        first, last = rounds[0], rounds[-1]
+        numbers = (
+            *_list_numbers(first),
+            *_list_numbers(last),
+            _Number(len(rounds), "the count of inner rounds"),
+        )
+        shape = self._intern((fits, *(part.shape for part in first)))
+        return _Part(first[0].first, last[-1].last, shape, numbers, tuple(rounds))
+
+
+def _find_runs(parts: Sequence[_Part], period: int, fits: _Fits) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of disjoint runs of whole rounds, each of at least `_MIN_ROUNDS`."""
+    limit = len(parts) - 2 * period
+
+    def recurs(index: int) -> bool:
+        a, b, c = parts[index], parts[index + period], parts[index + 2 * period]
+        return a.shape == b.shape == c.shape and all(map(fits, a.numbers, b.numbers, c.numbers))
+
+    # A run has at least `stride` consecutive parts that recur, so it suffices to probe that far apart.
+    stride, probe, done = (_MIN_ROUNDS - 2) * period, 0, 0
+    while probe < limit:
+        start = end = probe
+        while end < limit and recurs(end):
+            end += 1
+        while start > done and end > probe and recurs(start - 1):
+            start -= 1
+        if end - start >= stride:
+            probe = done = start + ((end - start) // period + 2) * period
+            yield start, done
+        else:
+            probe = end + stride
