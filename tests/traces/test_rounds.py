@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -85,7 +87,7 @@ def test_every_format_has_the_folds() -> None:
     result = explore_bakery()
     data = result.to_json()
     (one,) = data["folds"]
-    text = f"steps {one['first']} to {one['last']} are {one['rounds']} more rounds"
+    text = f"steps {one['first']} to {one['last']} are {one['content']}"
     assert all(text in output for output in (str(result), result.to_html(), render_junit(result)))
     (flow,) = json.loads(render_sarif(result))["runs"][0]["results"][0]["codeFlows"]
     steps = flow["threadFlows"][0]["locations"]
@@ -107,7 +109,7 @@ def test_an_option_shows_all_steps(tmp_path: Path) -> None:
 def test_a_short_trace_is_not_folded() -> None:
     assert fold(make_step("tick", value) for value in range(50)) == []
     assert fold(make_step("tick", value) for value in range(51)) == [
-        Fold(2, 50, 49, 1, "numbers in x rise by 1")
+        Fold(2, 50, "49 more rounds like step 1", "numbers in x rise by 1")
     ]
 
 
@@ -157,6 +159,25 @@ def test_the_only_round_of_another_node_is_shown() -> None:
     assert steps[50] in list_shown(steps)
 
 
+def test_interleaved_rounds_are_folded_around_an_odd_step() -> None:
+    names = ("take", "enter", "leave")
+    pending = {
+        node: [
+            replace(make_step(f"{name}({node})", value), actor=node) for value in range(40) for name in names
+        ]
+        for node in NODES[:2]
+    }
+    odd = pending["p2"][61] = replace(pending["p2"][61], label="intrude(p2)")
+    turns = random.Random(0).sample(NODES[:2], 240, counts=[120, 120])
+    steps = [pending[node].pop(0) for node in turns]
+    assert {(one.content, one.differences) for one in fold(steps)} == {
+        ("more rounds of p1, p2, interleaved in any order", "numbers in x rise by 1")
+    }
+    shown = list_shown(steps)
+    assert odd in shown
+    assert len(shown) < 70
+
+
 def test_no_fold_hides_the_start_of_a_loop() -> None:
     folds = fold((make_step("tick", value) for value in range(100)), loop=40)
     assert [(one.first, one.last) for one in folds] == [(2, 39), (42, 99)]
@@ -170,8 +191,9 @@ def test_folded_rounds_have_the_steps_of_their_example() -> None:
             labels += generator.choices("abc", k=generator.randint(1, 4)) * generator.randint(1, 12)
         shown_until = 0
         for one in fold(map(make_step, labels)):
-            example = labels[one.example - 1 : one.first - 1]
-            assert labels[one.first - 1 : one.last + len(example)] == example * (one.rounds + 1)
+            rounds, start, *_ = map(int, re.findall(r"\d+", one.content))
+            example = labels[start - 1 : one.first - 1]
+            assert labels[one.first - 1 : one.last + len(example)] == example * (rounds + 1)
             assert one.first > shown_until
             shown_until, count = one.last, count + 1
     assert count > 10

@@ -6,16 +6,17 @@ counts too, so a round may move from `s1` to `s2`. Rounds may contain rounds, al
 Regular rounds are found first. In these, each number changes by a constant, so the first and the last round
 determine all others, and a counter that wraps or jumps ends the repetition. Among the remaining steps, a
 number may also rise or fall by varying amounts, and nodes may swap their parts from round to round.
+If too many steps remain even so, as after a random walk, the rounds of each node are found separately.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from itertools import accumulate, groupby, pairwise
 from typing import Final, NamedTuple
 
-from dscheck.common.formatting import join_first
+from dscheck.common.formatting import join_first, plural
 
 LONG_TRACE_LINES: Final = 100
 """A trace with more lines is folded, and its reason comes first."""
@@ -26,7 +27,7 @@ _MAX_PERIOD: Final = 1_000
 _NUMBER: Final = re.compile(r"((?<![\w)])-[1-9][0-9]{0,17}|0|[1-9][0-9]{0,17})")
 _WORD_END: Final = re.compile(r"\w*\Z")
 _SUBJECT: Final = re.compile(r"[\w.]+")
-_MAX_LISTED_SUBJECTS: Final = 6
+_MAX_LISTED: Final = 6
 
 
 class _Number(NamedTuple):
@@ -60,42 +61,71 @@ class Fold(NamedTuple):
     first: int
     last: int
     """The numbers of their first and last step."""
-    rounds: int
-    example: int
-    """The first step of the round before them."""
+    content: str
+    """``125 more rounds like steps 5 to 16``."""
     differences: str
     """How each round differs from the one before it."""
 
 
-def find_folds(texts: Sequence[Sequence[str]], first: int, nodes: Collection[str]) -> list[Fold]:
-    """Return disjoint folds in order. `texts` has the lines of each step, from number `first` on."""
+def find_folds(
+    texts: Sequence[Sequence[str]], actors: Sequence[str], first: int, nodes: Collection[str]
+) -> list[Fold]:
+    """Return disjoint folds in order.
+
+    `texts` has the lines of each step from number `first` on, and `actors` the node that takes it.
+    """
     finder = _Finder(frozenset(nodes))
     steps = [finder.parse_step(number, lines) for number, lines in enumerate(texts, first)]
     lines_before = dict(enumerate(accumulate(map(len, texts), initial=0), first))
 
-    def count_shown(folds: Sequence[Fold]) -> int:
-        hidden = sum(lines_before[fold.last + 1] - lines_before[fold.first] for fold in folds)
-        return lines_before[first + len(texts)] - hidden
+    def count_lines(fold: Fold) -> int:
+        return lines_before[fold.last + 1] - lines_before[fold.first]
 
-    folds = list(_select_folds(finder.group(steps, (_is_regular, _is_monotonic)), lines_before))
-    if count_shown(folds) <= LONG_TRACE_LINES:
-        return folds
-    # If nodes take turns at random, short stretches are regular by chance, and break up the repetition.
-    permuted = list(_select_folds(finder.group(steps, (_is_permuted, _is_monotonic)), lines_before))
-    return min(folds, permuted, key=count_shown)
+    def iter_attempts() -> Iterator[Iterable[Fold]]:
+        yield _list_folds(finder.group(steps, (_is_regular, _is_monotonic)))
+        # If nodes take turns at random, short stretches are regular by chance, and break up the repetition.
+        yield _list_folds(finder.group(steps, (_is_permuted, _is_monotonic)))
+        yield _fold_interleaved(finder, steps, actors)
+
+    best: list[Fold] = []
+    for attempt in iter_attempts():
+        folds = [fold for fold in attempt if count_lines(fold) >= _MIN_FOLDED_LINES]
+        best = max(best, folds, key=lambda chosen: sum(map(count_lines, chosen)))
+        if sum(map(len, texts)) - sum(map(count_lines, best)) <= LONG_TRACE_LINES:
+            break
+    return best
 
 
-def _select_folds(parts: Iterable[_Part], lines_before: Mapping[int, int]) -> Iterator[Fold]:
-    """Yield the folds that save enough lines, except those within another. `lines_before` is by step."""
+def _list_folds(parts: Iterable[_Part]) -> Iterator[Fold]:
+    """Yield the folds of some parts, except those within another fold."""
     for part in parts:
         if not part.rounds:
             continue
-        start, end = part.rounds[1][0].first, part.rounds[-2][-1].last
-        if lines_before[end + 1] - lines_before[start] < _MIN_FOLDED_LINES:
-            continue
-        yield from _select_folds(part.rounds[0], lines_before)
-        yield Fold(start, end, len(part.rounds) - 2, part.first, _describe_differences(part))
-        yield from _select_folds(part.rounds[-1], lines_before)
+        example, *hidden, last = part.rounds
+        end = example[-1].last
+        steps = f"step {end}" if part.first == end else f"steps {part.first} to {end}"
+        content = f"{plural(len(hidden), 'more round')} like {steps}"
+        yield from _list_folds(example)
+        yield Fold(hidden[0][0].first, hidden[-1][-1].last, content, _describe_differences(part))
+        yield from _list_folds(last)
+
+
+def _fold_interleaved(finder: _Finder, steps: Sequence[_Part], actors: Sequence[str]) -> Iterator[Fold]:
+    """Yield the stretches in which every step lies within a fold of the steps of its own node."""
+    by_actor: dict[str, dict[int, _Part]] = {}
+    for step, actor in zip(steps, actors, strict=True):
+        by_actor.setdefault(actor or "the model", {})[step.first] = step
+    hidden: dict[int, tuple[str, str]] = {}
+    for actor, own in by_actor.items():
+        for fold in _list_folds(finder.group(list(own.values()), (_is_regular, _is_monotonic))):
+            numbers = (number for number in range(fold.first, fold.last + 1) if number in own)
+            hidden.update(dict.fromkeys(numbers, (actor, fold.differences)))
+    for is_hidden, run in groupby((step.first for step in steps), hidden.__contains__):
+        if is_hidden:
+            stretch = list(run)
+            by_node = dict(sorted({hidden[number] for number in stretch}))
+            content = f"more rounds of {join_first(list(by_node), _MAX_LISTED)}, interleaved in any order"
+            yield Fold(stretch[0], stretch[-1], content, "; ".join(dict.fromkeys(by_node.values())))
 
 
 def _describe_differences(part: _Part) -> str:
@@ -116,8 +146,7 @@ def _describe_differences(part: _Part) -> str:
         elif not node_change:
             node_change = f"{column[0].node} becomes {column[1].node}, and so on"
     phrases = [
-        f"numbers in {join_first(list(names), _MAX_LISTED_SUBJECTS)} {change}"
-        for change, names in subjects.items()
+        f"numbers in {join_first(list(names), _MAX_LISTED)} {change}" for change, names in subjects.items()
     ]
     return "; ".join(filter(None, [node_change, *phrases])) or "nothing differs"
 

@@ -32,19 +32,12 @@ def format_trace(trace: Trace, folds: Sequence[Fold] = ()) -> Iterator[Line]:
         if trace.loop == number - 1:
             yield Line("heading", "     the following steps repeat forever:")
         if fold := folds_by_step.get(number):
-            yield from _format_fold(fold)
+            yield Line("warning", f"  :  steps {fold.first} to {fold.last} are {fold.content}")
+            yield Line("warning", f"  :  from round to round, {fold.differences}")
             folded_until = fold.last
         if number > folded_until:
             yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
             yield from format_step(step)
-
-
-def _format_fold(fold: Fold) -> Iterator[Line]:
-    is_single = fold.example == fold.first - 1
-    example = f"step {fold.example}" if is_single else f"steps {fold.example} to {fold.first - 1}"
-    rounds = plural(fold.rounds, "more round")
-    yield Line("warning", f"  :  steps {fold.first} to {fold.last} are {rounds} like {example}")
-    yield Line("warning", f"  :  from round to round, {fold.differences}")
 
 
 def _is_long(trace: Trace) -> bool:
@@ -56,8 +49,11 @@ def list_folds(trace: Trace) -> list[Fold]:
     if not _is_long(trace):
         return []
     texts = [[step.label, *(line.text for line in format_step(step))] for step in trace.steps]
-    loop = trace.loop or 0
-    return [*find_folds(texts[:loop], 1, trace.nodes), *find_folds(texts[loop:], loop + 1, trace.nodes)]
+    actors, loop = [step.actor for step in trace.steps], trace.loop or 0
+    return [
+        *find_folds(texts[:loop], actors[:loop], 1, trace.nodes),
+        *find_folds(texts[loop:], actors[loop:], loop + 1, trace.nodes),
+    ]
 
 
 def format_start(trace: Trace) -> Iterator[Line]:
