@@ -113,10 +113,14 @@ def test_no_json_field_is_missing(kind, request):
 
 def test_removed_python_names_are_detected(monkeypatch):
     monkeypatch.setattr(dscheck, "__all__", [name for name in dscheck.__all__ if name != "retrace"])
-    monkeypatch.delattr(dscheck.Result, "unreached")
+    monkeypatch.delattr(dscheck.Result, "to_networkx")
     monkeypatch.delattr(Judgement, "to_json")
     found = {entry.partition("(")[0] for entry in broken(RELEASES[0].with_name("998f328"))}
-    assert found == {"dscheck:retrace", "dscheck:Result.unreached", "dscheck:Verification.judgement->to_json"}
+    assert found == {
+        "dscheck:retrace",
+        "dscheck:Result.to_networkx",
+        "dscheck:Verification.judgement->to_json",
+    }
 
 
 def test_removed_flags_and_mutants_are_detected(monkeypatch):

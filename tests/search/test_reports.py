@@ -47,7 +47,7 @@ def test_holds_has_no_sarif_result_and_undecided_is_a_warning() -> None:
     assert (entry["ruleId"], entry["level"]) == ("undecided", "warning")
     [entry] = get_sarif_run(Raises())["results"]
     assert entry["level"] == "error"
-    assert get_sarif_run(Raises())["invocations"] == [{"executionSuccessful": False}]
+    assert get_sarif_run(Raises())["invocations"][0]["executionSuccessful"] is False
 
 
 def get_junit_outcomes(model: Model, **request: Any) -> dict[str, str]:

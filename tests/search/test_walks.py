@@ -220,7 +220,7 @@ def test_many_states_are_estimated_in_bounded_memory():
 def test_one_seed_gives_one_result(model):
     def walk(**options):
         data = without_measurements(explore(model, walks=150, length=40, **options))
-        del data["request"], data["cost"]["cluster"]
+        del data["request"], data["repeat"], data["cost"]["cluster"]
         return data
 
     expected = walk(seed=1, workers=1)

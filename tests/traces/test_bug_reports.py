@@ -170,11 +170,14 @@ def test_a_race_is_repeated_with_the_engine_that_won() -> None:
     assert_repeats(data)
 
 
+@pytest.mark.slow
 def test_a_resumed_search_is_repeated_from_any_folder(folder: Path) -> None:
-    data = run_as_json("explore", "base.py:Stuck", "--checkpoint", "saved")
-    assert data["repeat"] == f"dscheck explore {folder / 'base.py'}:Stuck"
+    assert dscheck("explore", "base.py:Stuck", "--checkpoint", "saved", "--states", 1).exit_code == 3
+    data = run_as_json("resume", "saved", "--states", "99")
+    assert data["repeat"] == f"dscheck explore {folder / 'base.py'}:Stuck --states 99"
 
 
+@pytest.mark.slow
 def test_a_model_that_the_command_cannot_load_gets_a_python_call(folder: Path) -> None:
     class Local(Greets):
         pass
@@ -203,6 +206,7 @@ def test_a_result_without_a_violation_has_no_command() -> None:
     assert [result.to_json()[field] for field in ("repeat", "last_state", "folds")] == [None, None, []]
 
 
+@pytest.mark.slow
 def test_the_first_and_the_last_state_are_shown_on_request() -> None:
     assert "the first state" not in str(explore(Greets(climbers=2)))
     result = explore("ClaimsMutualExclusion", verbose=True)

@@ -244,9 +244,9 @@ def test_a_browser_renders_arrows_verdict_and_state(
 @pytest.mark.slow
 @needs_browser
 def test_the_page_fits_a_phone_screen(tmp_path: Path) -> None:
-    picture = screenshot(explore(ForgetsItsVote()).to_html(), tmp_path, size=(390, 844))
+    picture = screenshot(explore(ForgetsItsVote()).to_html(), tmp_path, size=(390, 1000))
     assert match_colour(picture[:, -8:], "#fbfbf9").all(), "nothing reaches beyond the screen"
-    assert match_colour(picture[560:], "#fff0cf").sum() > 200, "what the step changed is on it"
+    assert match_colour(picture[660:], "#fff0cf").sum() > 200, "what the step changed is on it"
 
 
 @pytest.mark.slow

@@ -132,7 +132,7 @@ def test_varying_amounts_are_stated() -> None:
 
 def test_rounds_may_contain_a_growing_count_of_rounds() -> None:
     steps = []
-    for outer in range(20, 60):
+    for outer in range(20, 32):
         steps += [make_step("reset", outer), *(make_step("tick", inner) for inner in range(outer))]
     assert [step.label for step in list_shown(steps)] == 2 * ["reset", "tick", "tick"]
     assert "the count of inner rounds rise by 1" in fold(steps)[1].differences

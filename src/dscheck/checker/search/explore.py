@@ -181,9 +181,7 @@ def explore(
     if result.finding is not None:
         from dscheck.checker.search.invocation import build_invocation
 
-        invocation = build_invocation(
-            model, result.request, result.engine, is_resumable=checkpoint is not None
-        )
+        invocation = build_invocation(model, result.request, result.engine)
         result = replace(result, invocation=invocation, shows_states=verbose, folds_rounds=not all_steps)
     return replace(result.with_warnings_accounted(strict=strict), shows_profile=profile)
 

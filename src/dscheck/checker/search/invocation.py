@@ -32,6 +32,8 @@ class Invocation:
     options: Mapping[str, Any]
     param_flags: frozenset[str]
     """The flags that the model's parameters take from the command's options."""
+    folder: Path | None
+    """The working directory, to which the path of a file within it is relative. None for an absolute path."""
 
     def __str__(self) -> str:
         return self._format_call() if self.reference is None else " ".join(self._list_words(self.reference))
@@ -44,7 +46,10 @@ class Invocation:
 
     def _list_words(self, reference: Reference) -> Iterator[str]:
         yield "dscheck explore"
-        yield _quote(f"{reference.file}:{reference.name}" if reference.name else reference.file)
+        file = reference.file
+        if self.folder is not None and Path(file).is_relative_to(self.folder):
+            file = format_path(Path(file).relative_to(self.folder))
+        yield _quote(f"{file}:{reference.name}" if reference.name else file)
         if reference.mutant:
             yield _format_option("--mutant", reference.mutant)
         yield from (_format_option(_spell(name, value), value) for name, value in self.params.items())
@@ -58,11 +63,8 @@ class Invocation:
                 yield _format_option(qualify_flag(flag) if _spell(name) in self.param_flags else flag, value)
 
 
-def build_invocation(model: Model, request: Request, engine: str, *, is_resumable: bool) -> Invocation:
-    """Describe a search. `engine` has found the counterexample; another one may find a different one.
-
-    The path of a resumable search is absolute, because `dscheck resume` changes the working directory.
-    """
+def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
+    """Describe a search. `engine` has found the counterexample; another one may find a different one."""
     cls = find_original(type(model))
     values = {field.name: getattr(request, field.name) for field in fields(request)}
     values.update(engine=engine, properties=request.selected)
@@ -76,15 +78,11 @@ def build_invocation(model: Model, request: Request, engine: str, *, is_resumabl
     reference = find_reference(cls)
     if flags & RESERVED_FLAGS["explore"] or options.get("properties") == ():  # only Python allows these
         reference = None
-    if reference is not None and reference.file.endswith(".py") and not is_resumable:
-        path, folder = Path(reference.file), Path.cwd()
-        if path.is_relative_to(folder):
-            reference = Reference(format_path(path.relative_to(folder)), reference.name, reference.mutant)
     default_params = {name: param.default for name, param in cls.parameters().items()}
     if reference is not None and cls.caught:
         default_params.update(cls.caught.params)
     params = {name: value for name, value in model.params.items() if value != default_params.get(name, value)}
-    return Invocation(cls.__name__, find_pinned_revision(cls), reference, params, options, flags)
+    return Invocation(cls.__name__, find_pinned_revision(cls), reference, params, options, flags, Path.cwd())
 
 
 def _spell(name: str, value: object = True) -> str:

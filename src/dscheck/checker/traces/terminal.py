@@ -91,13 +91,13 @@ def format_counterexample(
     reason = [] if finding is None else list(format_finding(finding))
     folds = list_folds(trace) if folds_rounds else []
     lines = list(format_trace(trace, folds))
-    if shows_states:
-        first, last = _format_states(trace)
-        lines = [*first, _BLANK, *lines, _BLANK, *last] if lines else first
     if folds:
         hidden = sum(fold.last - fold.first + 1 for fold in folds)
         option = format_option("all_steps", "True")
         lines = [Line("note", f"     {plural(hidden, 'step')} are folded; {option} shows them"), *lines]
+    if shows_states:
+        first, last = _format_states(trace)
+        lines = [*first, _BLANK, *lines, _BLANK, *last] if lines else first
     if reason and _is_long(trace):
         where = "at the end of the trace" if trace.loop is None else "in its loop"
         lines = [Line("heading", f"     the violation, {where}:"), *reason[1:], _BLANK, *lines]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
@@ -16,7 +17,7 @@ from dscheck.checker.search.reduction.symmetry import NotSymmetric
 from dscheck.checker.search.request import UNLIMITED_WALKS, DeferredModel, Request, RunOptions, build_request
 from dscheck.cli.loading import is_reference, resolve_properties
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.checkpoints import offer_new_search, store_command
+from dscheck.cli.options.checkpoints import is_resumed, offer_new_search, store_command
 from dscheck.cli.options.common import request_options
 from dscheck.cli.options.models import (
     ARGUMENTS,
@@ -78,6 +79,8 @@ def explore(ctx: click.Context, /, progress: bool | None, **options: Any) -> Non
     ):
         deferred: Any = DeferredModel(model, params)  # the public signature omits this internal type
         result = name_as_typed(ctx, search(deferred, progress=on_progress, **options))
+    if result.invocation is not None and is_resumed(ctx):  # `resume` has changed the working directory
+        result = replace(result, invocation=replace(result.invocation, folder=None))
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     if result and result.stop == "exhausted":
         show(advise_larger_sizes(model, params, ctx.params["model"]), err=_outputs.uses_stdout(output_files))

@@ -52,6 +52,11 @@ def store_command(folder: Path | None, arguments: Sequence[str]) -> Iterator[Non
         raise
 
 
+def is_resumed(ctx: click.Context) -> bool:
+    """Return whether `dscheck resume` has invoked the command."""
+    return ctx.parent is not None and ctx.parent.invoked_subcommand == "resume"
+
+
 @contextmanager
 def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
     """Extend the error of an outdated checkpoint by the command that starts again in an unused folder."""
@@ -62,8 +67,7 @@ def offer_new_search(ctx: click.Context, folder: Path | None) -> Iterator[None]:
         used = folder.resolve()
         unused = next(path for n in count(2) if not (path := used.with_name(f"{used.name}-{n}")).exists())
         words = ["dscheck", "explore", *_replace_checkpoint(ctx, unused)]
-        is_resumed = ctx.parent is not None and ctx.parent.invoked_subcommand == "resume"
-        prefix = f"cd {shlex.quote(str(Path.cwd()))} && " if is_resumed else ""
+        prefix = f"cd {shlex.quote(str(Path.cwd()))} && " if is_resumed(ctx) else ""
         raise OutdatedCheckpointError(f"{error}: {prefix}{shlex.join(words)}") from None
 
 
