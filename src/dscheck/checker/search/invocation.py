@@ -65,7 +65,7 @@ class Invocation:
 
 def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     """Describe a search. `engine` has found the counterexample; another one may find a different one."""
-    cls = find_original(type(model))
+    cls: type[Model] = find_original(type(model))
     values = {field.name: getattr(request, field.name) for field in fields(request)}
     values.update(engine=engine, properties=request.selected)
     if engine == "explicit":
