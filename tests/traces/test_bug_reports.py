@@ -200,6 +200,16 @@ def test_a_model_that_the_command_cannot_load_gets_a_python_call(folder: Path) -
         assert eval(call, scope).to_json()["repeat"] == call
 
 
+def test_a_deleted_working_directory_gives_absolute_paths(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = load_class(Path("base.py"), "Stuck")
+    (folder / "gone").mkdir()
+    monkeypatch.chdir(folder / "gone")
+    (folder / "gone").rmdir()
+    assert str(explore(model)).count(f" {folder / 'base.py'}:") == 2
+
+
 def test_a_result_without_a_violation_has_no_command() -> None:
     result = explore(load_class(Path("base.py"), ""), verbose=True)
     assert "repeat" not in str(result)

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from dscheck import (
+    Formula,
     Message,
     Model,
     Node,
@@ -20,6 +21,7 @@ from dscheck import (
     recoverable,
     replay,
     require,
+    temporal,
     var,
 )
 from dscheck.checker.catalogue import model_class, names
@@ -53,6 +55,12 @@ class Door(Model):
     @eventually
     def gets_in(self) -> bool:
         return self.is_inside
+
+
+class DoorByFormula(Door):
+    @temporal
+    def gets_in(self) -> Formula:
+        return eventually(lambda: self.is_inside)
 
 
 class Ping(Message):
@@ -136,6 +144,14 @@ def test_the_declaration_makes_the_property_hold(cls: type[Model], options: dict
     assert neglected
     for step in neglected:
         assert explore(declare(cls, step.name, step.decorator))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [{}, {"walks": 100}])
+def test_the_declaration_makes_a_formula_hold(options: dict[str, Any]) -> None:
+    neglected = find_fairness(DoorByFormula(), **options).neglected
+    assert [step.name for step in neglected] == ["climb", "enter"]
+    assert all(explore(declare(DoorByFormula, step.name, step.decorator)) for step in neglected)
 
 
 def test_a_fault_is_never_suggested() -> None:

@@ -15,10 +15,18 @@ _LONGEST_STEM: Final = 240
 """Bytes of a file's name that the name of its backup keeps: most file systems allow 255 in all."""
 
 
+def find_working_directory() -> Path | None:
+    """Return the working directory; None if it has been deleted."""
+    try:
+        return Path.cwd()
+    except OSError:
+        return None
+
+
 def make_relative(file: str) -> str:
     """Return the path relative to the working directory if it is inside it, as code hosts expect."""
-    path = Path(file)
-    return path.relative_to(Path.cwd()).as_posix() if path.is_relative_to(Path.cwd()) else path.as_posix()
+    path, folder = Path(file), find_working_directory()
+    return (path.relative_to(folder) if folder and path.is_relative_to(folder) else path).as_posix()
 
 
 def is_stream(file: Path) -> bool:

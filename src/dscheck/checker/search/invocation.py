@@ -13,6 +13,7 @@ from dscheck.checker.catalogue import Reference, find_reference, format_path
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.revisions import find_original, find_pinned_revision
 from dscheck.checker.search.request import UNLIMITED_WALKS, Request, checks_deadlock
+from dscheck.common.files import find_working_directory
 from dscheck.common.option_names import RESERVED_FLAGS, qualify_flag
 
 _OMITTED: Final = ("time", "memory", "disk", "cluster", "omission")
@@ -82,7 +83,9 @@ def build_invocation(model: Model, request: Request, engine: str) -> Invocation:
     if reference is not None and cls.caught:
         default_params.update(cls.caught.params)
     params = {name: value for name, value in model.params.items() if value != default_params.get(name, value)}
-    return Invocation(cls.__name__, find_pinned_revision(cls), reference, params, options, flags, Path.cwd())
+    return Invocation(
+        cls.__name__, find_pinned_revision(cls), reference, params, options, flags, find_working_directory()
+    )
 
 
 def _spell(name: str, value: object = True) -> str:
