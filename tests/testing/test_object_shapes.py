@@ -337,7 +337,7 @@ def test_long_calls_get_enough_schedules_for_a_verdict():
 
 @pytest.mark.slow
 def test_account_says_if_a_clock_ended_the_search(monkeypatch):
-    monkeypatch.setattr(budget, "process_time", count().__next__)
+    monkeypatch.setattr(budget, "process_time", count(step=0.1).__next__)
     assert "a clock ended the slow search" in assert_passes(LockedCache, 10**6, seconds=30)
 
 

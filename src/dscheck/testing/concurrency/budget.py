@@ -1,25 +1,59 @@
-"""Budgets that count work instead of time, so that a search ends at the same place on every machine."""
+"""Budgets that count work instead of time, so that a search ends at the same place on every machine.
+
+Some work cannot be counted, such as a call into C. So real time counts too, once it far exceeds the count.
+It is the CPU time, plus the time for which the code under test has really waited.
+"""
 
 from __future__ import annotations
 
-from time import monotonic, process_time
+from collections import defaultdict
+from math import inf
+from time import process_time
 from typing import Final
+
+from dscheck.common.errors import ControlFlow, DscheckError
 
 # The nominal cost of each kind of work; see the `add_` methods of `Work`.
 _RUN_SECONDS: Final = 900e-6
 _STEP_SECONDS: Final = 40e-6
+_LINE_SECONDS: Final = 0.4e-6
 _LOOP_SECONDS: Final = 600e-6
 _FINGERPRINT_SECONDS: Final = 120e-6
 _ITEM_SECONDS: Final = 3e-6
 _SETUP_SECONDS: Final = 15e-6
 _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
-_CPU_FACTOR: Final = 4
-"""A test also ends after this multiple of its budget in CPU time, because work in C is not counted."""
-_WALL_CLOCK_FACTOR: Final = 10
-"""Calls may wait for a disk, so the limit of wall-clock time is this multiple of the limit of CPU time."""
-_STARTUP_SECONDS: Final = 10.0
-"""Added to the limit of CPU time, for imports and for the first use of Hypothesis."""
+_STARTUP_SECONDS: Final = 5.0
+"""The real time that is allowed for imports and for the first use of Hypothesis."""
+_CLEANUP_SECONDS: Final = 2.0
+_RUN_SHARE: Final = 1 / 3
+"""The part of a test's limit that one run may take."""
+_SLOW_RUN_SECONDS: Final = 0.02
+_SHOWN_SHARE: Final = 0.1
+"""A report names the places that took at least this part of the time."""
+
+
+class OutOfTime(ControlFlow):
+    """Ends the search between two runs, because the test has reached its limit."""
+
+
+class RunTooLong(DscheckError):  # noqa: N818 - it names a finding
+    """One run has taken so long that the test cannot go on. That is no evidence of a violation."""
+
+    def __init__(self, place: str, seconds: float, *, has_waited: bool = False) -> None:
+        super().__init__(
+            f"no verdict: one run waited for {seconds:.1f} s in {place} for something that dscheck cannot "
+            "schedule: a socket, a process, or a thread or a lock created before the test. Create threads "
+            "and locks inside the test, and use test doubles for the rest"
+            if has_waited
+            else f"no verdict: one run was stopped after {seconds:.1f} s of work, in {place}. That code is "
+            "slow, or its loop is endless. Give it less to do, leave it out with exclude=, or raise seconds="
+        )
+
+
+def convert_steps(steps: int, lines: int) -> float:
+    """Return the nominal seconds of these scheduling points, and of the counted lines of long calls."""
+    return steps * _STEP_SECONDS + lines * _LINE_SECONDS
 
 
 class Work:
@@ -28,12 +62,28 @@ class Work:
     def __init__(self) -> None:
         self.seconds = 0.0
         self.was_timed_out = False
-        """Whether a clock, and not the count of work, has ended the search."""
-        self._cpu_end = self._wall_end = float("inf")
+        """Whether a clock, and not only the count of work, has shortened the search."""
+        self.has_long_calls = False
+        self.limit = inf
+        """No run begins after this many nominal or real seconds."""
+        self._runs, self._cpu_start, self._waited = 0, process_time(), 0.0
+        self._places: defaultdict[str, float] = defaultdict(float)
 
-    def add_run(self, steps: int, *, has_loop: bool) -> None:
-        """Count one run of a program, in which threads passed this many scheduling points."""
-        self.seconds += _RUN_SECONDS + steps * _STEP_SECONDS + (_LOOP_SECONDS if has_loop else 0.0)
+    @property
+    def run_limit(self) -> float:
+        """The nominal or real seconds after which a run is stopped."""
+        return self.limit * _RUN_SHARE
+
+    @property
+    def is_slow(self) -> bool:
+        """Whether the runs are so slow that a report should say where the time went."""
+        return self.was_timed_out or self.seconds > self._runs * _SLOW_RUN_SECONDS
+
+    def add_run(self, steps: int, lines: int, *, has_loop: bool) -> None:
+        """Count one run of a program. See `convert_steps`."""
+        self.seconds += _RUN_SECONDS + convert_steps(steps, lines) + (_LOOP_SECONDS if has_loop else 0.0)
+        self.has_long_calls |= lines > 0
+        self._runs += 1
 
     def add_fingerprint(self, items: int) -> None:
         """Count a fingerprint of this length."""
@@ -51,30 +101,57 @@ class Work:
         """Count the generation of one program by Hypothesis."""
         self.seconds += _PROGRAM_SECONDS
 
-    def limit_time(self, seconds: float) -> None:
-        """Set limits of real time for a test of `seconds` nominal seconds. Past them, budgets are spent."""
-        limit = seconds * _CPU_FACTOR + _STARTUP_SECONDS
-        self._cpu_end, self._wall_end = process_time() + limit, monotonic() + limit * _WALL_CLOCK_FACTOR
+    def add_sample(self, place: str, cpu: float, waited: float) -> None:
+        """Note that some code has computed and waited for these real seconds."""
+        self._places[place] += cpu + waited
+        self._waited += waited
 
-    def check_time(self) -> bool:
-        """Return whether the limit of time has passed, and remember that."""
-        self.was_timed_out |= process_time() > self._cpu_end or monotonic() > self._wall_end
-        return self.was_timed_out
+    def limit_time(self, seconds: float) -> None:
+        """Set the limit of a test with this budget. Shrinking a failure may take as much again."""
+        self.limit = 2 * seconds + _STARTUP_SECONDS
+
+    def extend_limit(self) -> None:
+        """Allow a little more time, for the runs that follow the search."""
+        self.limit += _CLEANUP_SECONDS
+
+    def measure(self) -> float:
+        """Return the nominal seconds so far, plus the real ones beyond twice as many and the start-up."""
+        uncounted = self._measure_real_time() - 2 * self.seconds - _STARTUP_SECONDS
+        self.was_timed_out |= uncounted > 0
+        return self.seconds + max(uncounted, 0.0)
+
+    def require_time(self) -> None:
+        """Raise OutOfTime if the test has reached its limit."""
+        is_late = self._measure_real_time() > self.limit
+        self.was_timed_out |= is_late
+        if is_late or self.seconds > self.limit:
+            raise OutOfTime
+
+    def describe_places(self) -> str:
+        """Return where the real time went."""
+        places = sorted(self._places.copy().items(), key=lambda item: -item[1])
+        total = sum(seconds for _, seconds in places)
+        shown = places[:1] + [item for item in places[1:] if item[1] >= total * _SHOWN_SHARE]
+        shares = (f"{seconds / total:.0%} in {place}" for place, seconds in shown if seconds)
+        return ", ".join(shares) or "too little to measure"
+
+    def _measure_real_time(self) -> float:
+        return process_time() - self._cpu_start + self._waited
 
 
 class Budget:
     """An amount of work, in nominal seconds, that starts now."""
 
     def __init__(self, work: Work, seconds: float) -> None:
-        self._work, self._end = work, work.seconds + seconds
+        self._work, self._end = work, work.measure() + seconds
 
     @property
     def remaining(self) -> float:
-        return max(self._end - self._work.seconds, 0.0)
+        return max(self._end - self._work.measure(), 0.0)
 
     @property
     def is_spent(self) -> bool:
-        return self._work.seconds > self._end or self._work.check_time()
+        return self._work.measure() > self._end
 
 
 def convert_runs(runs: int) -> float:

@@ -124,7 +124,7 @@ class Client:
         random_seeds.set(map("setup {}".format, count()))
         self._keeps_results = any(map(takes_result, calls))
         for call in calls:
-            clock.note_progress()
+            self.thread.scheduler.note_progress()
             if call[0] == PASS_TIME:
                 clock.now += call[1]
                 continue

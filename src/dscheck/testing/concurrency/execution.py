@@ -8,7 +8,7 @@ import inspect
 import random
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
 from contextvars import Context
@@ -45,6 +45,7 @@ from dscheck.testing.concurrency.scheduling.threads import (
     run_traced,
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import PATIENCE, VirtualClock
+from dscheck.testing.concurrency.search.states import Locks, take_fingerprint
 
 Order = Sequence[CallRecord]
 """A sequential order of calls."""
@@ -189,7 +190,9 @@ class ProgramRun:
     def __init__(self, subject: Subject, program: Program, *, is_discovering: bool = False) -> None:
         self.operations = RecordedCalls()
         self.instance: Any = None
-        self.scheduler = ThreadScheduler(subject.scope, VirtualClock(subject.patience))
+        # calls that each sleep many times may all be running
+        clock = VirtualClock(subject.patience * (1 if subject.patience == PATIENCE else max(len(program), 1)))
+        self.scheduler = ThreadScheduler(subject.scope, clock, self._describe_state, subject.work.run_limit)
         self._subject, self._program, self._is_discovering = subject, program, is_discovering
         self._loop = ScheduledLoop(self.scheduler) if subject.has_loop else None
         self._events = count()
@@ -207,6 +210,8 @@ class ProgramRun:
     @contextmanager
     def activate(self) -> Iterator[None]:
         """Create the instance, and end all threads and tasks after the block."""
+        if self._program:
+            self._subject.work.require_time()
         random.seed(0)  # makes the use of `random` repeatable
         with ExitStack() as stack:
             if gc.isenabled():  # finalizers would run at scheduling points that differ between runs
@@ -264,13 +269,21 @@ class ProgramRun:
         if self.scheduler.failure:
             raise self.scheduler.failure
 
+    def _describe_state(self, variables: list[object]) -> Hashable | None:
+        """Return a key for the state that a loop depends on, or None if some of that is hidden."""
+        state, clock = take_fingerprint(variables, Locks(), self._subject.scope), self.scheduler.clock
+        self._subject.work.add_fingerprint(sum(map(len, state.parts.values())))
+        return (state.key, clock.now, clock.idle_timers, clock.idle_steps) if state.is_complete else None
+
     def _update_subject(self) -> None:
         """At the end of the run, add its cost, own work and background errors to the subject."""
         subject, loop = self._subject, self._loop
-        subject.work.add_run(sum(thread.steps for thread in self.scheduler.threads), has_loop=bool(loop))
+        subject.work.add_run(self.scheduler.steps, self.scheduler.counted_lines, has_loop=bool(loop))
         subject.has_waited |= self.scheduler.is_sequential and any(
             call.completed is None or call.end_time > call.start_time for call in self.operations
         )
+        for call in self.operations:
+            call.was_given_up = call.completed is None and self.scheduler.clock.is_exhausted
         subject.was_hurried |= self.scheduler.clock.was_hurried
         subject.own_work["thread"] += self.scheduler.own_count
         if loop and (self._is_discovering or self.scheduler.is_sequential):
@@ -414,7 +427,7 @@ class ProgramRun:
         record = CallRecord(number, index, call, next(self._events), clock.now, exits_at_once=exits_at_once)
         self.operations.append(record)
         self._mark(record, "begins")
-        clock.note_progress()
+        self.scheduler.note_progress()
         random_seeds.set(map(f"{number} {index} {call[0]} {{}}".format, count()))
         if task := asyncio.current_task() if self._subject.are_tasks else None:
             self._calling_tasks[number] = task
@@ -441,7 +454,7 @@ class ProgramRun:
             record.outcome_text = f"raised {error!r}"
         record.completed, record.end_time = next(self._events), clock.now
         record.choice_count = len(self.scheduler.choices.option_counts)
-        clock.note_progress()
+        self.scheduler.note_progress()
         self._mark(record, record.outcome_text)
 
     def _mark(self, record: CallRecord, text: str) -> None:

@@ -22,7 +22,7 @@ from dscheck.common.account import Account, Doubt, Omission, check_strictness
 from dscheck.common.errors import ControlFlow, DscheckError
 from dscheck.common.outcome import CheckFailed
 from dscheck.specifications.specification import Specification
-from dscheck.testing.concurrency.budget import Budget, convert_runs
+from dscheck.testing.concurrency.budget import Budget, OutOfTime, RunTooLong, Work, convert_runs
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.oracles import NondeterminismError, create_specification_oracle
 from dscheck.testing.concurrency.clients import NeedsLoop
@@ -46,6 +46,7 @@ from dscheck.testing.concurrency.objects.result_fields import VolatileFieldsFoun
 from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
+from dscheck.testing.concurrency.scheduling.watchdog import watch_runs
 from dscheck.testing.concurrency.search.enumeration import PairSearch
 from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
 from dscheck.testing.concurrency.search.programs import CallStrategies, build_program_strategy
@@ -108,8 +109,8 @@ _MIN_PROGRAMS: Final = 20
 """The budget is meant to last for this many generated programs, so each gets at most that part of it."""
 _PAIRS_SHARE: Final = 0.8
 """The part of the budget that may go to the enumeration."""
-_MAX_EXTENSION: Final = 10
-"""A search with too few schedules for a verdict gets up to this multiple of its budget in addition."""
+_MIN_EXTENSION_SECONDS: Final = 3.0
+"""A search with too few schedules for a verdict gets half its budget in addition, and at least this."""
 _ARGUMENTS_REMEDY: Final = (
     "annotate its parameters, or give strategies, as in "
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
@@ -146,8 +147,9 @@ def build_test(level: Criterion, test: Test, options: Options) -> Test:
         __tracebackhide__ = True
         failure: CheckFailed | DscheckError
         try:
-            with patch_primitives(getattr(test, "__globals__", {})) as patcher:
-                subject = Subject(partial(test, *args, **fixtures), TraceScope(patcher.patch_package))
+            with patch_primitives(getattr(test, "__globals__", {})) as patcher, watch_runs(work := Work()):
+                scope = TraceScope(patcher.patch_package)
+                subject = Subject(partial(test, *args, **fixtures), scope, work=work)
                 try:
                     summary = _TestRunner(level, test, subject, options).run(
                         vars(run).get(EXAMPLES_ATTRIBUTE, [])
@@ -254,11 +256,18 @@ class _TestRunner:
                 self._subject.loop_members.add(signal.args[0])
             except VolatileFieldsFound as signal:
                 self._subject.volatile_fields.update(signal.args)
-        self._keep_first_uses(phases)
+            except (OutOfTime, RunTooLong) as signal:
+                if self._checker.failure or isinstance(signal, RunTooLong):
+                    raise self._checker.failure or signal from None
+                self._was_cut = True
+                break
+        self._subject.work.extend_limit()
+        with suppress(OutOfTime):
+            self._keep_first_uses(phases)
         account = self._build_account(phases)
         require_nonvacuous(self._name, account)
         covered = []
-        for phase, coverage in zip(phases, self._coverage, strict=True):
+        for phase, coverage in zip(phases, self._coverage, strict=False):
             clients = "tasks" if phase.are_tasks else "threads"
             covered.append(("covered", f"{clients}: {coverage}" if len(phases) > 1 else str(coverage)))
         rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *covered, *account.doubt_rows()))
@@ -377,11 +386,12 @@ class _TestRunner:
     def _is_too_short(self) -> bool:
         """Whether the budget ended when the programs had run little more than one schedule each."""
         statistics = self._checker.statistics
-        return self._was_cut and statistics.schedules < statistics.programs + _MIN_PROGRAMS
+        is_short = statistics.schedules < statistics.programs + _MIN_PROGRAMS
+        return self._was_cut and (is_short or not self._coverage)
 
     def _extend_short_search(self, phases: Sequence[_Phase]) -> None:
         """Run enough schedules for a verdict, if long calls have spent the budget on sequential runs."""
-        budget = Budget(self._subject.work, self._seconds * _MAX_EXTENSION)
+        budget = Budget(self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS))
         schedules = min(self._options["schedules"], _MIN_PROGRAMS + 1)
         for phase in phases:
             self._enter(phase)
@@ -418,7 +428,8 @@ class _TestRunner:
         account += Account(
             left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
         )
-        too_short = Doubt("the time ran out after a few schedules", "raise seconds=")
+        places = subject.work.describe_places()
+        too_short = Doubt(f"the time ran out after a few schedules ({places})", "raise seconds=")
         return account + Account(
             left_out=tuple(
                 Omission(
@@ -448,6 +459,10 @@ class _TestRunner:
             yield "a clock ended the slow search, which may end elsewhere next time (seconds=)"
         elif self._was_cut:
             yield f"the search ended at its budget of {self._seconds:g} s (seconds=)"
+        if self._subject.work.has_long_calls:
+            yield "in a long call, threads switch only in the first passes of each line"
+        if self._subject.work.is_slow:
+            yield f"the runs are slow (time: {self._subject.work.describe_places()})"
         if not all(coverage.is_complete for coverage in self._coverage):
             yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
         for error in self._subject.background_errors.values():

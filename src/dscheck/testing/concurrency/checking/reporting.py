@@ -15,6 +15,7 @@ from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.objects.operations import CallRecord, Keywords, Program
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
+from dscheck.testing.concurrency.scheduling.virtual_time import FULL_PATIENCE
 
 _T = TypeVar("_T")
 
@@ -83,6 +84,8 @@ def format_sequential_results(dead_ends: Sequence[Sequence[CallRecord]]) -> list
 
 
 def _format_operation(operation: CallRecord) -> str:
+    if operation.was_given_up:
+        return f"{operation} is still waiting after {FULL_PATIENCE:,} timers"
     return str(operation) if operation.outcome_text else f"{operation} blocks forever"
 
 

@@ -111,7 +111,7 @@ class _StepwiseRun(ProgramRun):
         if move is Move.CANCEL:
             self._cancel(client)
             return
-        scheduler.clock.note_progress()
+        scheduler.note_progress()
         if self._awaiting_cancellation.isdisjoint(self._parked.values()):
             time = call.start_time if is_new else scheduler.clock.now
             scheduler.pause(time, loop.list_steps if loop else lambda _: ())

@@ -101,6 +101,8 @@ class CallRecord:
     error: BaseException | None = None
     was_cancelled: bool = False
     """A cancelled call is indeterminate: it may or may not have taken effect."""
+    was_given_up: bool = False
+    """Whether it has not completed only because the run's timers went on for too long. It may be slow."""
     exits_at_once: bool = False
     """Whether this replays a cancelled call, which must not keep a context manager entered."""
 

@@ -33,8 +33,9 @@ def _start(thread: Any) -> None:
     scheduled = caller.scheduler.spawn(partial(_run, thread, name), is_own=True)
     vars(thread).update({_SCHEDULED: scheduled, "_ident": scheduled.ident})
     thread._started._flag = True
-    if type(thread).join is _join:  # executors join their threads at exit, when the patches are gone
-        thread.join = partial(_join, thread)
+    for name, method in (("join", _join), ("is_alive", _is_alive)):
+        if getattr(type(thread), name) is method:  # finalizers may call it when the patches are gone
+            setattr(thread, name, partial(method, thread))
 
 
 def _run(thread: Thread, name: str) -> None:

@@ -14,6 +14,9 @@ from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.objects.module_state import ModuleState
 
 _LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
+_NOT_UNDER_TEST: Final = TEST_TOOLS | sys.stdlib_module_names
+_RUN_MODULE: Final = "dscheck.testing.concurrency.execution"
+_SCHEDULER_MODULES: Final = (_RUN_MODULE, "dscheck.testing.concurrency.scheduling.", ModuleState.__module__)
 
 _LOCAL_OPCODES: Final = frozenset(
     {
@@ -74,6 +77,29 @@ The Python version of `SimpleQueue` stands in for the one in C."""
 def is_library_file(file: str) -> bool:
     """Return whether a file belongs to the standard library or an installed package."""
     return file.startswith(_LIBRARY_PREFIXES)
+
+
+def describe_place(frame: FrameType | None) -> str:
+    """Return the outermost function under test in a run's stack, and the innermost line."""
+    frames = []
+    while frame is not None and frame.f_globals.get("__name__") != _RUN_MODULE:
+        if _get_package(frame) not in _NOT_UNDER_TEST:
+            frames.append(frame)
+        frame = frame.f_back
+    if not frames:
+        return "dscheck or the standard library"
+    return f"{frames[-1].f_code.co_qualname} at {frames[0].f_code.co_filename}:{frames[0].f_lineno}"
+
+
+def is_interruptible(frame: FrameType | None) -> bool:
+    """Return whether an exception may be raised in a frame, because the scheduler is not at work there."""
+    while frame is not None and _get_package(frame) in sys.stdlib_module_names:
+        frame = frame.f_back
+    return frame is not None and not str(frame.f_globals.get("__name__")).startswith(_SCHEDULER_MODULES)
+
+
+def _get_package(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 class SchedulingPoints:
@@ -167,8 +193,7 @@ class TraceScope:
             is_atomic = code.co_name in _SUBCLASS_CHECKS or code.co_qualname in ATOMIC_FUNCTIONS
             is_traced = not is_atomic and self._admit(module, code.co_filename)
             entry = self._cache[id(code)] = (SchedulingPoints(code) if is_traced else None, code)
-            package = str(frame.f_globals.get("__name__")).partition(".")[0]
-            if entry[0] and package not in sys.stdlib_module_names:
+            if entry[0] and _get_package(frame) not in sys.stdlib_module_names:
                 self.module_state.watch(frame, set(entry[0].writes.values()))
             if entry[0]:
                 self.used_names |= dict.fromkeys((code.co_name, *code.co_names))

@@ -14,15 +14,24 @@ from contextvars import Context, ContextVar
 from functools import partial
 from math import inf
 from threading import Thread, get_ident
+from traceback import walk_stack
 from types import FrameType
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
-from dscheck.common.errors import ControlFlow, DscheckError
+from dscheck.common.errors import ControlFlow
+from dscheck.testing.concurrency.budget import RunTooLong, convert_steps
+from dscheck.testing.concurrency.scheduling.long_calls import (
+    LONG_CALL_STEPS,
+    SLICE_LINES,
+    DescribeState,
+    LongCall,
+)
 from dscheck.testing.concurrency.scheduling.schedules import EVENT, SLEEPER, Choices
 from dscheck.testing.concurrency.scheduling.scheduling_points import (
     ATOMIC_FUNCTIONS,
     ExecutedLine,
     TraceScope,
+    describe_place,
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import VirtualClock
 
@@ -78,10 +87,12 @@ def _get_thread_state() -> Any:
     return ctypes.cast(_get_thread_state_address(), ctypes.py_object).value
 
 
-STUCK_TIMEOUT_SECONDS: Final = 10.0
-"""A thread that takes no step for this long is assumed to be blocked outside the scheduler."""
-_MAX_STEPS: Final = 200_000
-"""A thread that takes more steps is assumed never to finish."""
+_UNWIND_SECONDS: Final = 1.0
+"""The real time for which the test waits for a thread of a run that is over."""
+_MAX_ABANDONMENTS: Final = 10
+"""A thread that catches `Abandoned` this often is in a loop with a bare `except`."""
+_SPIN_SECONDS: Final = 0.001
+"""A round of a spin loop counts as a sleep of this length."""
 _TIME_SLICE_STEPS: Final = 1_000
 """After this many consecutive steps, other threads get priority, so that spin loops can finish."""
 _QUEUE_READS: Final = (queue.Queue.get.__code__, queue._PySimpleQueue.get.__code__)  # type: ignore[attr-defined]
@@ -128,7 +139,10 @@ class ScheduledThread:
         self.end_lock = allocate_lock()
         """Held until the thread has ended."""
         self.end_lock.acquire()
-        self.steps = 0
+        self.recent_steps = 0
+        """The number of its scheduling points since a call began or ended."""
+        self.long_call: LongCall | None = None
+        self._abandonments = 0
         self.current_line: ExecutedLine | None = None
         """Set only while lines are being logged."""
         self._resumed_line: ExecutedLine | None = None
@@ -183,6 +197,15 @@ class ScheduledThread:
         scheduler.on_timeout(self.actor, True)
         return True
 
+    def abandon(self) -> NoReturn:
+        """Unwind this thread, which is the calling one, because its run is over."""
+        self._abandonments += 1
+        if self._abandonments > _MAX_ABANDONMENTS:
+            for frame, _ in walk_stack(sys._getframe()):
+                if frame.f_trace and self.scheduler.scope.get_points(frame):
+                    frame.f_trace, frame.f_trace_lines = _abandon_in_handler, True
+        raise Abandoned
+
     def trace_call(self, frame: FrameType, event: str, argument: Any) -> Callable[..., Any] | None:
         """Return the trace function for a new frame, or None if it is not under test. See `sys.settrace`."""
         del event, argument
@@ -200,6 +223,7 @@ class ScheduledThread:
         steps, reads, writes = points.unconditional, points.reads, points.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
         on_instruction = scheduler.choices.on_instruction
+        repeated: dict[int, LongCall] = {}  # by a line's offset, the call in which it has no more points
         if sys.version_info >= (3, 12):  # opcode events start only with the function's next call
             written.add(points.location)
         if (
@@ -214,21 +238,55 @@ class ScheduledThread:
         def trace_step(frame: FrameType, event: str, _: Any) -> Any:
             if event == "opcode":
                 offset = frame.f_lasti
-                if self.is_preemptible and (offset in steps or reads.get(offset) in written):
-                    if offset in writes:
-                        written.add(writes[offset])
-                    scheduler.step(self)
+                if offset in steps or reads.get(offset) in written:
+                    self.recent_steps += 1
+                    if self.recent_steps == LONG_CALL_STEPS:
+                        self._begin_long_call(frame)
+                    if self.is_preemptible:
+                        if offset in writes:
+                            written.add(writes[offset])
+                        scheduler.step(self)
                 if on_instruction:
                     on_instruction(frame, points)
                 if lines:
                     lines[-1] = lines[-1].add_access(frame, points)
-            elif event == "line" and lines is not None:
-                self._log_line(frame, lines)
+            elif event == "line":
+                call = self.long_call
+                if (
+                    call
+                    and call.free_lines
+                    and repeated.get(frame.f_lasti) is call
+                    and not frame.f_trace_opcodes
+                ):
+                    call.free_lines -= 1  # the fast path of a long loop
+                elif call and not self._pass_line(call, frame):
+                    repeated[frame.f_lasti], frame.f_trace_opcodes = call, False
+                else:
+                    frame.f_trace_opcodes = True
+                    if lines is not None:
+                        self._log_line(frame, lines)
             return trace_step
 
         frame.f_trace = trace_step  # since Python 3.13, opcode events start only in a frame that has one
-        frame.f_trace_opcodes, frame.f_trace_lines = True, lines is not None
+        frame.f_trace_opcodes, frame.f_trace_lines = True, lines is not None or self.long_call is not None
         return trace_step
+
+    def _begin_long_call(self, frame: FrameType) -> None:
+        self.long_call = LongCall(self.scheduler.describe_state)
+        for outer, _ in walk_stack(frame):
+            outer.f_trace_lines = True
+
+    def _pass_line(self, call: LongCall, frame: FrameType) -> bool:
+        """Handle a line of a long call, and return whether it has scheduling points."""
+        has_points = call.count_line(frame)
+        if call.is_slice_over:
+            self.scheduler.end_slice(self)
+        if call.samples and self.is_preemptible and call.is_spinning(frame):
+            try:
+                self.wait(never, _SPIN_SECONDS, is_sleep=True)
+            finally:
+                frame.f_locals  # noqa: B018 - before Python 3.13, stale variables would be written back
+        return has_points
 
     def _trace_atomic_call(self, frame: FrameType, event: str, _: Any) -> Any:
         self._is_in_atomic_call = event != "return"
@@ -239,6 +297,13 @@ class ScheduledThread:
         self.current_line = line
         lines.append(line)
         return line
+
+
+def _abandon_in_handler(frame: FrameType, event: str, _: Any) -> Any:
+    """Raise Abandoned again at the first line of the `except` clause that has caught it."""
+    if event == "line":
+        raise Abandoned
+    return frame.f_trace
 
 
 def run_traced(trace: Callable[..., Any] | None, function: Callable[..., Any], *args: Any) -> Any:
@@ -257,10 +322,17 @@ class ThreadScheduler:
     Args:
         scope: The code in which threads may be preempted.
         clock: The virtual time.
+        describe_state: Shows whether a loop spins.
+        limit: The nominal seconds after which the run is stopped.
     """
 
-    def __init__(self, scope: TraceScope, clock: VirtualClock) -> None:
-        self.scope, self.clock = scope, clock
+    def __init__(
+        self, scope: TraceScope, clock: VirtualClock, describe_state: DescribeState, limit: float
+    ) -> None:
+        self.scope, self.clock, self.describe_state, self._limit = scope, clock, describe_state, limit
+        self.steps = 0
+        self.counted_lines = 0
+        """The number of lines that long calls have run."""
         self.choices = Choices()
         """Decides what runs next whenever there are several options."""
         self.lines: list[ExecutedLine] | None = None
@@ -285,8 +357,8 @@ class ThreadScheduler:
         """Called when a client's timeout expires."""
         self.held_actors: set[str] = set()
         """The clients that a reference run has parked. They neither run nor time out."""
-        self._current = self.main
-        self._is_paused = False
+        self.current = self.main
+        self._is_paused = self._is_unwinding = False
         self._consecutive_steps = 0
 
     @contextmanager
@@ -298,13 +370,15 @@ class ThreadScheduler:
         except Abandoned:
             pass
         finally:
-            self.is_over = True
+            self.is_over = self._is_unwinding = True
             # the current thread goes last, because it may need the others' locks
-            for thread in sorted(self.threads, key=lambda thread: thread is self._current):
+            last = self.current
+            for thread in sorted(self.threads, key=lambda thread: thread is last):
                 if thread is not self.main and not thread.has_ended:
-                    if thread is not self._current:
+                    self.current = thread
+                    if thread is not last:
                         thread.gate.release()
-                    thread.end_lock.acquire(timeout=STUCK_TIMEOUT_SECONDS / 10)
+                    thread.end_lock.acquire(timeout=_UNWIND_SECONDS)
             del ScheduledThread.running[self.main.ident]
         if self.failure:
             raise self.failure from self.failure.__cause__  # hides the Abandoned that ended the block
@@ -316,7 +390,17 @@ class ThreadScheduler:
         thread = ScheduledThread(self, body, is_own=is_own)
         self.threads.insert(len(self.threads) if is_own else self.threads.index(self.main), thread)
         self.own_count += is_own
+        self._end_long_calls()  # a task has scheduling points only from now on
         return thread
+
+    def note_progress(self) -> None:
+        """Restart the limits of loops, because a call began or ended."""
+        self.clock.note_progress()
+        self._end_long_calls()
+
+    def _end_long_calls(self) -> None:
+        for thread in self.threads:
+            thread.recent_steps, thread.long_call = 0, None
 
     def fail(self, error: BaseException) -> None:
         """End the run with an exception, which the test's thread raises."""
@@ -325,12 +409,27 @@ class ThreadScheduler:
 
     def step(self, thread: ScheduledThread) -> None:
         """Handle a scheduling point, at which `thread` may be preempted."""
-        thread.steps += 1
+        self.steps += 1
         self._consecutive_steps += 1
-        if thread.steps > _MAX_STEPS or (self.is_over and self._consecutive_steps > _TIME_SLICE_STEPS * 2):
-            raise Abandoned
+        if not self.steps % _TIME_SLICE_STEPS:
+            self._require_time(thread)
         if self._consecutive_steps > _TIME_SLICE_STEPS or not self.is_sequential:
             self.schedule_next(thread)
+
+    def end_slice(self, thread: ScheduledThread) -> None:
+        """Give the other threads priority over a long call."""
+        self.counted_lines += SLICE_LINES
+        self._require_time(thread)
+        if thread.is_preemptible:
+            self._consecutive_steps = _TIME_SLICE_STEPS + 1
+            self.schedule_next(thread)
+
+    def _require_time(self, thread: ScheduledThread) -> None:
+        """Stop a run that is too long, and a thread that goes on although its run is over."""
+        if (seconds := convert_steps(self.steps, self.counted_lines)) > self._limit:
+            self.fail(RunTooLong(describe_place(sys._getframe()), seconds))
+        if self.is_over and (self._consecutive_steps > _TIME_SLICE_STEPS or not thread.is_preemptible):
+            thread.abandon()
 
     def wait(
         self, thread: ScheduledThread, is_ready: Callable[[], bool], wake_time: float, *, is_sleep: bool
@@ -342,14 +441,14 @@ class ThreadScheduler:
         finally:
             thread.is_ready, thread.wake_time = None, inf
         if self.is_over:
-            raise Abandoned
+            thread.abandon()
 
     def finish(self, thread: ScheduledThread) -> None:
         """Mark a thread as finished, and schedule the next one."""
         thread.has_ended = True
         if not self.is_over:
             self.schedule_next(thread)
-        elif thread is self._current:
+        elif thread is self.current and not self._is_unwinding:
             self._switch(thread, self.main)
         thread.end_lock.release()
 
@@ -388,13 +487,14 @@ class ThreadScheduler:
     def _switch(self, thread: ScheduledThread, chosen: ScheduledThread) -> None:
         """Run `chosen` in place of `thread`, the caller. If `chosen` waits for a timer, that expires."""
         if chosen.is_ready and not self.is_over and not chosen.is_ready():
-            self.clock.advance(chosen.wake_time)
+            is_busy = thread.is_ready is None and self._consecutive_steps > _TIME_SLICE_STEPS
+            self.clock.advance(chosen.wake_time, is_idle=not is_busy)
         if chosen is thread:
             if thread.is_ready:
                 self._consecutive_steps = 0
             return
         self._consecutive_steps = 0
-        self._current = chosen
+        self.current = chosen
         chosen.gate.release()
         if thread is self.main:
             self._watch_others()
@@ -404,12 +504,9 @@ class ThreadScheduler:
             self.lines.append(thread.current_line)
 
     def _watch_others(self) -> None:
-        """Block the test's thread until its turn. End the run if another is blocked outside the scheduler."""
-        last_count = -1
-        while not self.main.gate.acquire(timeout=STUCK_TIMEOUT_SECONDS / 2):
-            if last_count == (last_count := sum(thread.steps for thread in self.threads)):
-                self.fail(_build_stuck_error(self._current))
-                return
+        """Block the test's thread until its turn, or until the watchdog has ended the run."""
+        while not self.main.gate.acquire(timeout=_UNWIND_SECONDS) and not self.failure:
+            pass
 
     def _list_runnable(self, current: ScheduledThread) -> list[ScheduledThread]:
         """Return the threads that may run next: round robin from `current`, then the earliest sleepers.
@@ -452,17 +549,3 @@ def _name_option(thread: ScheduledThread) -> str:
 
 def _is_due(thread: ScheduledThread, time: float) -> bool:
     return thread.is_ready is None or thread.wake_time <= time or thread.is_ready()
-
-
-def _build_stuck_error(thread: ScheduledThread) -> DscheckError:
-    """Return the error for a thread that is blocked outside the scheduler."""
-    frame = sys._current_frames().get(thread.ident)
-    while frame is not None and thread.scheduler.scope.get_points(frame) is None:
-        frame = frame.f_back
-    location = f"{frame.f_code.co_filename}:{frame.f_lineno}" if frame else "an unknown location"
-    return DscheckError(
-        f"{'a thread of the object' if thread.is_own else 'a client'} has been blocked for "
-        f"{STUCK_TIMEOUT_SECONDS:.0f} s at {location} on something that dscheck cannot schedule: a socket, a "
-        "process, or a thread or a lock created before the test. Create threads and locks inside the test, "
-        "and use test doubles for the rest"
-    )

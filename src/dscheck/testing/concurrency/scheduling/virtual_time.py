@@ -46,10 +46,10 @@ class VirtualClock:
         """Restart the limits, because a call began or ended."""
         self.idle_timers = self.idle_steps = 0
 
-    def advance(self, wake_time: float) -> None:
-        """Let a timer expire."""
-        self.idle_timers += 1
-        if self.idle_timers > self.patience:
+    def advance(self, wake_time: float, *, is_idle: bool = True) -> None:
+        """Let a timer expire. It does not count if it only interrupts a thread that is at work."""
+        self.idle_timers += is_idle
+        if is_idle and self.idle_timers > self.patience:
             self.was_hurried = True
             self.now += 4.0 ** min(self.idle_timers - self.patience - 1, _JUMPS)
         self.now = max(self.now, wake_time)

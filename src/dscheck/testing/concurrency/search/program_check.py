@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Final
+from typing import Final, NoReturn
 
 from dscheck.common.formatting import plural
 from dscheck.common.outcome import CheckFailed
@@ -82,6 +82,8 @@ class ProgramChecker:
         self.statistics = CallStatistics()
         self.inexact_statistics: set[str] = set()
         """The attributes in which an update was lost, but which are named like statistics."""
+        self.failure: ProgramFailed | None = None
+        """The first failure, for the case that the time runs out before it is reported."""
         self.advice = ""
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
@@ -179,7 +181,7 @@ class ProgramChecker:
                 report = format_report(
                     self._name, self._level, program, extended, interleaving, violation.explanation
                 )
-                raise ProgramFailed(report, violation, interleaving)
+                self._fail(ProgramFailed(report, violation, interleaving))
 
     def warm_up(self, program: Program) -> None:
         """Find the packages and the patience that a program needs, and check that it is repeatable."""
@@ -220,7 +222,11 @@ class ProgramChecker:
         interleaving = format_interleaving(lines)
         explanation = "\n\n".join(filter(None, [confirmed.explanation, self.advice]))
         report = format_report(self._name, self._level, program, repeated, interleaving, explanation)
-        raise ProgramFailed(report, confirmed, interleaving)
+        self._fail(ProgramFailed(report, confirmed, interleaving))
+
+    def _fail(self, failure: ProgramFailed) -> NoReturn:
+        self.failure = self.failure or failure
+        raise failure
 
     @contextmanager
     def _be_patient(self) -> Iterator[None]:

@@ -51,7 +51,7 @@ class CallStatistics:
         self.schedules = 0
         self.undecided = 0
         """The schedules whose results could be neither reproduced nor refuted."""
-        self._overlaps = 0
+        self._overlaps = self._given_up = 0
         self._calls: Counter[str] = Counter()
         self._raised: Counter[str] = Counter()
         self._blocked: Counter[str] = Counter()
@@ -68,6 +68,7 @@ class CallStatistics:
             name = operation.call[0]
             self._calls[name] += 1
             self._blocked[name] += operation.completed is None
+            self._given_up += operation.was_given_up
             self._has_values |= operation.result is not None or name == EXIT
             if operation.error is not None:
                 self._raised[name] += 1
@@ -114,8 +115,10 @@ class CallStatistics:
                 "every call returned None", "add a method that returns the state, or name it in methods="
             )
         parts = {"raised": raised, "overlapping pairs": self._overlaps}
-        if blocked := self._blocked.total():
+        if blocked := self._blocked.total() - self._given_up:
             parts["blocked forever as in a sequential run"] = blocked
+        if self._given_up:
+            parts["still waiting after many timers, as in a sequential run"] = self._given_up
         return Account(
             left_out=tuple(self._list_omissions(members)),
             exercised=(

@@ -1,0 +1,99 @@
+"""A real thread that notes where the time of a test goes, and interrupts a run that takes too long.
+
+The scheduler gets control only at scheduling points. Code may never reach one: a task that loops without
+`await`, the function that creates the object, or a call into C that computes or waits.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import signal
+import sys
+from _thread import allocate_lock, get_ident, start_new_thread
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from time import monotonic, process_time
+from types import FrameType
+from typing import Final
+
+from dscheck.testing.concurrency.budget import RunTooLong, Work
+from dscheck.testing.concurrency.scheduling.scheduling_points import describe_place, is_interruptible
+from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
+
+_INTERVAL_SECONDS: Final = 0.05
+_IDLE_SHARE: Final = 0.1
+"""Code under test is taken to wait if the process gets less than this share of a processor."""
+STUCK_TIMEOUT_SECONDS: Final = 10.0
+"""Whatever the budget, a run may wait this long in real time."""
+_SIGNAL: Final = getattr(signal, "SIGURG", None)
+"""Wakes the main thread from a call into C. Its default action is to do nothing."""
+
+
+@contextmanager
+def watch_runs(work: Work) -> Iterator[None]:
+    """Watch the runs that the calling thread makes during the block."""
+    watchdog = _Watchdog(work)
+    with ExitStack() as stack:
+        with suppress(ValueError):  # only the main thread can handle signals
+            if _SIGNAL and signal.getsignal(_SIGNAL) is signal.SIG_DFL:
+                stack.callback(signal.signal, _SIGNAL, signal.signal(_SIGNAL, _abandon))
+                watchdog.can_signal = True
+        start_new_thread(watchdog.run, ())
+        stack.callback(watchdog.stop)
+        yield
+
+
+class _Watchdog:
+    def __init__(self, work: Work) -> None:
+        self.can_signal = False
+        self._work, self._test_thread = work, get_ident()
+        self._stop_lock, self._end_lock = allocate_lock(), allocate_lock()
+        self._stop_lock.acquire()
+        self._end_lock.acquire()
+        self._scheduler: ThreadScheduler | None = None
+        self._seconds = self._waited = 0.0
+        """The real time of the current run, and the part of it that the run has waited."""
+
+    def run(self) -> None:
+        try:
+            while True:
+                cpu_start, wall_start = process_time(), monotonic()
+                if self._stop_lock.acquire(timeout=_INTERVAL_SECONDS):
+                    return
+                if main := ScheduledThread.running.get(self._test_thread):
+                    self._sample(main.scheduler, process_time() - cpu_start, monotonic() - wall_start)
+        finally:
+            self._end_lock.release()
+
+    def stop(self) -> None:
+        self._stop_lock.release()
+        self._end_lock.acquire()
+
+    def _sample(self, scheduler: ThreadScheduler, cpu: float, wall: float) -> None:
+        """Attribute an interval to the running code, and end its run if that is overdue."""
+        if scheduler is not self._scheduler:
+            self._scheduler, self._seconds, self._waited = scheduler, 0.0, 0.0
+        thread = scheduler.current.ident
+        frame = sys._current_frames().get(thread)
+        place = describe_place(frame)
+        is_waiting = cpu < wall * _IDLE_SHARE and is_interruptible(frame)
+        waited = min(wall, 2 * _INTERVAL_SECONDS) if is_waiting else 0.0  # the process may have been stopped
+        self._work.add_sample(place, cpu, waited)
+        self._seconds += cpu + waited
+        self._waited += waited
+        if self._seconds > self._work.run_limit or self._waited > STUCK_TIMEOUT_SECONDS:
+            has_waited = self._waited > self._seconds / 2
+            scheduler.failure = scheduler.failure or RunTooLong(place, self._seconds, has_waited=has_waited)
+            scheduler.is_over = True
+            if thread == self._test_thread and self.can_signal and _SIGNAL:
+                signal.pthread_kill(thread, _SIGNAL)
+            elif is_interruptible(sys._current_frames().get(thread)):
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(
+                    ctypes.c_ulong(thread), ctypes.py_object(Abandoned)
+                )
+
+
+def _abandon(_: int, frame: FrameType | None) -> None:
+    thread = ScheduledThread.running.get(get_ident())
+    if thread and thread.scheduler.failure and is_interruptible(frame):
+        raise Abandoned
