@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import OrderedDict, deque
 from typing import NewType
 
 from dscheck import Counter, Message, Node, counter, durable, each, volatile
@@ -31,6 +31,9 @@ class Cell(Node):
     rumours: dict[Digit, set[tuple[str, int]]] = volatile(
         {Digit(0): set(), Digit(1): {("old", 1)}, Digit(2): set()}
     )
+    votes: dict[Cell, int] = volatile({})
+    shelves: dict[int, list[int]] = volatile({1: [1]}, fixed_keys=False)
+    recent: OrderedDict[int, int] = durable(OrderedDict({2: 0}))
     tally: Counter = volatile(counter(0))
     total: Counter = durable(counter(1))
 

@@ -16,7 +16,7 @@ Kind = Literal[0, 1, 2, 3]
 Constant = Literal[0, 1, 2]
 Plain = Literal["kept", "lost"]
 Counted = Literal["tally", "total"]
-Container = Literal["friends", "marks", "seen", "notes", "queue"]
+Container = Literal["friends", "marks", "seen", "notes", "queue", "votes", "shelves", "recent"]
 Function = Literal["read", "write"]
 Block = tuple[Effect, ...]
 
@@ -105,6 +105,22 @@ def all_noted(scope: Scope, node: NodeIndex) -> int:
 def head(scope: Scope, node: NodeIndex) -> int:
     """Starts to iterate over a deque."""
     return next((number for _, number in scope[node].queue), 0)
+
+
+@construct(Number)
+def vote_of(scope: Scope, node: NodeIndex, key: NodeIndex) -> int:
+    return scope[node].votes.get(scope[key], 0)
+
+
+@construct(Number)
+def sum_votes(scope: Scope, node: NodeIndex) -> int:
+    """Iterates over a dict."""
+    return sum(scope[node].votes.values()) % 3
+
+
+@construct(Number)
+def oldest(scope: Scope, node: NodeIndex) -> int:
+    return next(iter(scope[node].recent), 0)
 
 
 @construct(Number)
@@ -198,6 +214,17 @@ def is_marked(scope: Scope, node: NodeIndex, number: Number) -> bool:
 @construct(Truth)
 def is_queued(scope: Scope, node: NodeIndex, number: Number) -> bool:
     return ("later", number(scope)) in scope[node].queue
+
+
+@construct(Truth)
+def has_voted(scope: Scope, node: NodeIndex, key: NodeIndex) -> bool:
+    return scope[key] in scope[node].votes
+
+
+@construct(Truth)
+def is_shelved(scope: Scope, node: NodeIndex, key: Number, number: Number) -> bool:
+    """Raises KeyError if there is no such shelf."""
+    return number(scope) in scope[node].shelves[key(scope)]
 
 
 @construct(Truth)
@@ -370,6 +397,36 @@ def leave_queue(scope: Scope, node: NodeIndex) -> None:
 @construct(Effect)
 def exchange_notes(scope: Scope, node: NodeIndex, other: NodeIndex) -> None:
     scope[node].notes, scope[other].notes = scope[other].notes, scope[node].notes
+
+
+@construct(Effect)
+def vote(scope: Scope, node: NodeIndex, key: NodeIndex, number: Number) -> None:
+    scope[node].votes[scope[key]] = number(scope)
+
+
+@construct(Effect)
+def withdraw(scope: Scope, node: NodeIndex, key: NodeIndex) -> None:
+    scope[node].votes.pop(scope[key], None)
+
+
+@construct(Effect)
+def copy_votes(scope: Scope, node: NodeIndex, other: NodeIndex) -> None:
+    scope[node].votes = dict(scope[other].votes)
+
+
+@construct(Effect)
+def shelve(scope: Scope, node: NodeIndex, key: Number, number: Number) -> None:
+    """Changes a list in a dict."""
+    shelf = scope[node].shelves.setdefault(key(scope), [])
+    shelf.append(number(scope))
+    del shelf[:-2]
+
+
+@construct(Effect)
+def touch(scope: Scope, node: NodeIndex, key: Number) -> None:
+    name = key(scope)
+    scope[node].recent[name] = 0
+    scope[node].recent.move_to_end(name)
 
 
 @construct(Effect)

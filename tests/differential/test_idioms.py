@@ -14,6 +14,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from differential.grammar import texts
 from dscheck import Counter, Model, ModelError, action, counter, each, explore, var
 from dscheck.checker.rules.direct.policy import Direct
 from dscheck.checker.rules.instances import Occurrence
@@ -94,23 +95,7 @@ END = (
 )
 
 
-@st.composite
-def texts(draw: st.DrawFn, kind: str, depth: int = 2) -> str:
-    """Generate code for a nonterminal of FORMS."""
-    if kind.isupper():
-        return draw(st.sampled_from(NAMES[kind]))
-    if depth == 0 and kind.upper() in NAMES:
-        return draw(texts(kind.upper()))
-    form = draw(st.sampled_from(FORMS[kind]))
-    if form == f"{{{kind}}}":
-        return draw(texts(kind.upper()))
-    parts = [part.split("}")[0] for part in form.replace("{{", "").split("{")[1:]]
-    for part in parts:
-        form = form.replace(f"{{{part}}}", draw(texts(part, max(depth - 1, 0))), 1)
-    return form.replace("{{", "{").replace("}}", "}")
-
-
-METHODS = st.lists(texts("line"), min_size=1, max_size=5)
+METHODS = st.lists(texts(FORMS, NAMES, "line"), min_size=1, max_size=5)
 
 
 class Variables(Model):

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import copyreg
+from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import fields
 from enum import Enum
 from types import BuiltinFunctionType, EllipsisType, FunctionType, NotImplementedType
 from typing import Any
 
+from dscheck.checker.notation.frozen import Frozen, FrozenMapping
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
@@ -28,6 +30,13 @@ def identity(value: Any) -> Hashable:
         return cls, tuple(map(identity, value))
     if cls is frozenset:
         return cls, frozenset(map(identity, value))
+    if isinstance(value, OrderedDict):
+        return cls, identity(list(value.items()))
+    if isinstance(value, FrozenMapping):
+        return cls, identity(getattr(value, "default_factory", None)), identity(frozenset(value.items()))
+    if isinstance(value, Frozen):
+        content = frozenset(value) if isinstance(value, set) else list(value)
+        return cls, getattr(value, "maxlen", None), identity(content)
     if cls is dict:
         return cls, frozenset((name, identity(part)) for name, part in value.items())
     if cls is BuiltinFunctionType:

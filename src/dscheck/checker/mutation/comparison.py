@@ -289,6 +289,8 @@ def describe_value(place: Place, value: Any, *, is_network: bool) -> str:
     if is_network and isinstance(place.key, Message):
         copies = f" {value} times" if value > 1 else ""
         return f"{place.key!r} is {'' if value else 'not '}in flight{copies}"
+    if place.within is not None and place.within.empty is not None and value:
+        return f"{place} is {format_value(value[0])}"
     if place.within is not None:
         return f"{place.within} {'has' if value else 'lacks'} {format_value(place.key)}"
     return f"{place} is {format_value(value)}"

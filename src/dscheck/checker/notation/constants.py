@@ -98,6 +98,7 @@ def _reject_change(self: object, *_: object, **__: object) -> NoReturn:
 
 
 class ReadOnlyList(list[Any]):
+    _builtin_class = list
     append = extend = insert = remove = pop = clear = sort = reverse = _reject_change
     __setitem__ = __delitem__ = __iadd__ = __imul__ = _reject_change
 
@@ -106,6 +107,7 @@ class ReadOnlyList(list[Any]):
 
 
 class ReadOnlyDict(dict[Any, Any]):
+    _builtin_class = dict
     update = pop = popitem = clear = setdefault = _reject_change
     __setitem__ = __delitem__ = __ior__ = _reject_change
 
@@ -114,6 +116,7 @@ class ReadOnlyDict(dict[Any, Any]):
 
 
 class ReadOnlySet(set[Any]):
+    _builtin_class = set
     add = discard = remove = pop = clear = update = _reject_change
     difference_update = intersection_update = symmetric_difference_update = _reject_change
     __ior__ = __iand__ = __isub__ = __ixor__ = _reject_change

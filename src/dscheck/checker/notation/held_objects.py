@@ -1,4 +1,4 @@
-"""Python's aliasing semantics for the sets, lists, tables and counters that variables hold during a run.
+"""Python's aliasing semantics for the containers and counters that variables hold during a run.
 
 ``a.votes, b.votes = b.votes, a.votes`` swaps two sets, and ``old = s.votes`` still refers to the old set
 after `s.votes` is assigned. So an assignment only rebinds the variable; the state is written when the method
@@ -15,7 +15,8 @@ from itertools import chain
 from types import CodeType, FrameType
 from typing import Any, NamedTuple, Protocol
 
-from dscheck.checker.notation.values import format_value
+from dscheck.checker.notation.frozen import to_value
+from dscheck.checker.notation.values import format_value, key
 from dscheck.common.errors import ModelError
 
 
@@ -63,6 +64,8 @@ class Holder(Protocol):
     """A variable that holds a mutable object, or one for each key."""
 
     name: str
+    is_buffered: bool
+    """Whether a change of its object reaches the state only through `prepare_write`."""
 
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
         """Return the objects nested in `held` (a table's entries), each with its target."""
@@ -95,6 +98,12 @@ class Bindings:
         """Returns the object bound to a target, or to the equal tuple; None before its first use."""
         self._borrowed: dict[int, BorrowedContainer] = {}
         """The assigned built-in containers, each with its content at its first assignment."""
+        self.buffers: dict[Any, Any] = {}
+        """The `EntryBuffer` of each dict variable in use, by its collection."""
+        self.claims: dict[tuple[int, int], tuple[object, Any]] = {}
+        """The holder of each mutable object, and that object, by the ids of the layout and the object."""
+        self._stored: list[tuple[Any, Any, object]] = []
+        """The values with dicts that were stored, each with its frozen copy and its place."""
 
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         """Return the object bound to a target; `make` creates it at the first use."""
@@ -111,8 +120,20 @@ class Bindings:
         if isinstance(builtin := getattr(value, "builtin", None), BorrowedContainer):
             self._borrowed.setdefault(id(builtin.container), builtin)
 
+    def store(self, value: Any, place: object) -> Any:
+        """Return the value that a place gets for an object with dicts, which must not change afterwards."""
+        if (frozen := to_value(value, place)) is not value:
+            self._stored.append((value, frozen, place))
+        return frozen
+
     def commit(self) -> None:
         """Write all assignments to the state. All are read before any is written, since they may be swaps."""
+        for value, frozen, place in self._stored:
+            if key(to_value(value, place)) != key(frozen):
+                raise ModelError(
+                    f"{place}: a dict in {format_value(frozen)} changes after it is stored, but the state "
+                    "has a read-only copy; store it after the last change, or store deepcopy(...)"
+                )
         if not self._current:
             return
         rebound = self._rebound()
@@ -121,7 +142,9 @@ class Bindings:
         # Assigning a table also rebinds each of its entries.
         parts = [target.variable.parts(target.owner, held) for target, held in rebound]
         self._current |= dict(chain.from_iterable(parts))
-        self._reject_aliasing()
+        for target, held in self._current.items():
+            if hasattr(held, "builtin"):  # counters are immutable
+                self.claim(target, held)
         writes = [
             target.variable.prepare_write(target.owner, held, target.key) for target, held in self._rebound()
         ]
@@ -129,25 +152,28 @@ class Bindings:
             write()
 
     def _rebound(self) -> list[tuple[Target, Any]]:
-        """Return the targets that were rebound, with their new objects."""
+        """Return the targets that were rebound or have a buffer, with their objects."""
         return [
-            (target, held) for target, held in self._current.items() if held is not self._original.get(target)
+            (target, held)
+            for target, held in self._current.items()
+            if held is not self._original.get(target) or target.variable.is_buffered
         ]
 
-    def restore(self) -> None:
-        """Undo all changes to the assigned built-in containers."""
+    def restore(self) -> list[Any]:
+        """Undo all changes to the assigned built-in containers, and return these."""
         for builtin in self._borrowed.values():
             builtin.restore()
+        return [builtin.container for builtin in self._borrowed.values()]
 
-    def _reject_aliasing(self) -> None:
-        """Reject two variables that alias one object: a state cannot represent aliasing."""
-        holders: dict[tuple[int, int], Target] = {}
-        for target, held in self._current.items():
-            if not hasattr(held, "builtin"):
-                continue  # counters are immutable
-            model, identity = id(target.owner.layout), id(held.builtin.container if held.builtin else held)
-            if (other := holders.setdefault((model, identity), target)) != target:
-                raise ModelError(
-                    f"{target} and {other} refer to the same object, so changing one would change both; "
-                    "assign a copy, such as set(...), list(...) or dict(...)"
-                )
+    def claim(self, holder: Any, held: Any) -> None:
+        """Reject a second target or place that holds an object: a state cannot represent aliasing."""
+        builtin = getattr(held, "builtin", None)
+        container = builtin.container if builtin else held
+        identity = id(holder.owner.layout), id(container)
+        if identity in self.claims:
+            other, _ = self.claims[identity]
+            raise ModelError(
+                f"{holder} and {other} refer to the same object, so changing one would change both; "
+                "assign a copy, such as set(...), list(...), dict(...), or deepcopy(...) if it is nested"
+            )
+        self.claims[identity] = holder, container

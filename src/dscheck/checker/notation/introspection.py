@@ -19,7 +19,7 @@ from types import (
     MemberDescriptorType,
     NotImplementedType,
 )
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 
 class ComparedByIdentity:
@@ -36,6 +36,21 @@ class Ranked(ComparedByIdentity):
     """An object, such as a node, that is ordered by its number instead of its name."""
 
     _rank: int
+
+
+class FrozenContainer:
+    """A read-only dict, list, deque or set; see frozen.py."""
+
+    _builtin_class: ClassVar[type[Any]]
+
+    def _content(self) -> Hashable:
+        """Return everything that distinguishes it from others of its class, as a plain value."""
+        raise NotImplementedError
+
+    @classmethod
+    def _create(cls, content: Any) -> Self:
+        """Return the container with this `_content`."""
+        raise NotImplementedError
 
 
 class NodeCopy:
@@ -153,6 +168,8 @@ def inspect_type(cls: Any) -> TypeInfo:
         return TypeInfo(
             is_trusted=True, content=_read_flag_bits if issubclass(cls, Flag) else _read_enum_name
         )
+    if issubclass(cls, FrozenContainer):
+        return TypeInfo(is_trusted=True, content=cls._content)
     if name in _LIBRARY_READERS:
         return TypeInfo(is_trusted=True, content=_LIBRARY_READERS[name])
     bases = [base for base in cls.__mro__ if base is not object and base not in _BUILTIN_READERS]
@@ -188,11 +205,14 @@ def _is_rebuilt_class(cls: Any) -> bool:
 def rebuild(value: Any, replace: Callable[[Any], Any], *, copies_all: bool = False) -> Any:
     """Apply a function to all parts of a value, innermost first, and then to the value.
 
-    A tuple, frozenset or record is copied if one of its parts is replaced, or if `copies_all` is set.
+    A container or record is copied if one of its parts is replaced, or if `copies_all` is set.
     """
+    cls: Any = type(value)
+    if issubclass(cls, FrozenContainer):
+        content = rebuild(before := value._content(), replace, copies_all=copies_all)
+        return replace(value if content is before else value._create(content))
     if not is_rebuilt(value):
         return replace(value)
-    cls: Any = type(value)
     info = inspect_type(cls)
     items: list[Any] = list(info.content(value)) if info.content else []  # type: ignore[call-overload]
     attributes = dict(info.attributes(value))

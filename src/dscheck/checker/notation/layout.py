@@ -12,7 +12,14 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
 from dscheck.checker.notation.run import Collection, Place
-from dscheck.checker.notation.variables import SetVariable, TableVariable, Variable, variables_of
+from dscheck.checker.notation.tables import DICT_ADVICE
+from dscheck.checker.notation.variables import (
+    DictVariable,
+    SetVariable,
+    TableVariable,
+    Variable,
+    variables_of,
+)
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -30,7 +37,7 @@ class InitialState(NamedTuple):
 
 
 class Layout:
-    """The places of one model. Only open sets, whose possible members are not listed, add places later."""
+    """The places of one model. Only dicts and open sets, whose members are not listed, add places later."""
 
     def __init__(self, model: Model, nodes: Sequence[Node], domains: dict[Any, tuple[Any, ...]]) -> None:
         self.model = model
@@ -61,7 +68,7 @@ class Layout:
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
-        """The tracked sets."""
+        """The tracked sets and dicts."""
 
     def all(self, node_class: type[N]) -> list[N]:
         """Return the nodes of a class and its subclasses."""
@@ -87,7 +94,7 @@ class Layout:
         return self._places.get((owner, name, values.key(key))) or self._equal.get((owner, name, key))
 
     def collection(self, owner: Any, name: str, key: Hashable = None) -> Collection:
-        """Return the collection of a set variable or table entry."""
+        """Return the collection of a set or dict, which may be a table entry."""
         return self._collections[self.place(owner, name, key)]
 
     def keys(self, owner: Any, name: str) -> tuple[Any, ...]:
@@ -95,7 +102,7 @@ class Layout:
         return self._keys[owner, name]
 
     def member_place(self, collection: Collection, element: Hashable) -> Place:
-        """Return the place of a set element. In an open set, it is created at the first use."""
+        """Return the place of an element or key. In an open set or dict, it is created at the first use."""
         if place := self._places.get((collection, values.key(element))):
             return place
         equal = self._equal.get((collection, element))
@@ -105,7 +112,8 @@ class Layout:
             # Of 1 and True, a built-in set keeps the one added first. A state does not record that order.
             raise ModelError(
                 f"{collection}: {values.format_value(element)} equals {values.format_value(equal.key)} in "
-                "Python, but has another type; put only one type into the set"
+                "Python, but has another type; "
+                + ("put only one type into the set" if collection.empty is None else "use one type of keys")
             )
         return equal
 
@@ -182,13 +190,13 @@ class Layout:
         return places
 
     def _add_places(self, place: Place, variable: Variable, arguments: Sequence[Any]) -> Sequence[Place]:
-        """Return the place of a variable or entry; for a set, add and return those of its members."""
-        if not isinstance(variable, SetVariable):
+        """Return the place of a variable or entry; for a set or dict, add and return its members'."""
+        if not isinstance(variable, SetVariable | DictVariable):
             return [place]
-        elements = universe(arguments[0], self) if arguments else None
+        elements = universe(arguments[0], self) if arguments and variable.empty is None else None
         if elements is not None:
             _check_initial(f"{type(place.owner).__name__}.{place.name}", variable.initial, elements)
-        collection = Collection(place.owner, place.name, elements, place.key)
+        collection = Collection(place.owner, place.name, elements, place.key, variable.empty)
         self._collections[place] = collection
         members = values.in_order(variable.initial) if elements is None else elements
         return [self._add_member(collection, element) for element in members]
@@ -225,7 +233,7 @@ class Layout:
             allowed = ", ".join(map(repr, keys))
             raise ModelError(
                 f"{type(owner).__name__}.{name}: the annotation gives the keys {allowed}; "
-                "write an initial value for every key, or use each(...)"
+                f"write an initial value for every key, use each(...), or {DICT_ADVICE}"
             )
         return keys or declared_keys
 
@@ -244,7 +252,10 @@ class Layout:
         if isinstance(owner, Node):
             self.check_present(owner)
         keys = ", ".join(map(repr, self._keys[owner, name]))
-        raise ModelError(f"{owner}.{name}[{key!r}]: there is no such entry; the keys are {keys}")
+        raise ModelError(
+            f"{owner}.{name}[{key!r}]: there is no such entry; the keys are {keys}; use one of these, "
+            f"or {DICT_ADVICE}"
+        )
 
 
 class DraftLayout(Layout):
@@ -258,7 +269,12 @@ class DraftLayout(Layout):
 
     def collection(self, owner: Any, name: str, key: Hashable = None) -> Collection:
         place = self.place(owner, name, key)
-        return self._collections.setdefault(place, Collection(owner, name, None, place.key))
+        if place not in self._collections:
+            variable = _variable_of(place)
+            self._add_places(
+                place, variable.entry(key) if isinstance(variable, TableVariable) else variable, ()
+            )
+        return self._collections[place]
 
     def _handle_missing(self, owner: Any, name: str, key: Hashable) -> Place:
         return self._add(owner, name, key)

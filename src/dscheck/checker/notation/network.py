@@ -10,11 +10,12 @@ from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final, NamedTuple
 
+from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.members import with_subclasses
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.run import Run, is_starting_loop, require_run
 from dscheck.checker.notation.sets import ObservedSet
-from dscheck.checker.notation.values import check_value, format_value, key
+from dscheck.checker.notation.values import format_value, key
 from dscheck.common.errors import ModelError
 
 
@@ -65,13 +66,13 @@ class InFlight(ObservedSet):
             [message_class.__name__, *(f"{name}={format_value(value)}" for name, value in conditions)]
         )
         field_names = [declared_field.name for declared_field in fields(message_class)]
-        for name, value in conditions:
+        for name in field_values:
             if name not in field_names:
                 raise ModelError(
                     f"{self!r}: {message_class.__name__} has no field `{name}`; it has "
                     f"{', '.join(field_names)}"
                 )
-            check_value(value, repr(self))
+        conditions = to_value(conditions, repr(self))
         classes = with_subclasses([message_class])
         self._filters = [MessageFilter(cls, conditions, key(conditions)) for cls in classes]
 
@@ -90,7 +91,7 @@ class InFlight(ObservedSet):
             )
         if message._is_anonymous:
             message = replace(message, src=None)
-        check_value(message, repr(self))
+        message = to_value(message, repr(self))
         is_selected = any(message_filter.matches(message) for message_filter in self._filters)
         return is_selected and run.is_in_flight(message)
 

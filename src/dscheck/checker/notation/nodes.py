@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Self, cast
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.copies import copy_node, restore_nodes
+from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.parameters import FaultBudget, Param
 from dscheck.checker.notation.run import require_run
-from dscheck.checker.notation.values import check_value
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
 
@@ -111,10 +111,10 @@ class Node(Ranked, VariableOwner):
             )
         self.layout.check_present(self)
         self.layout.check_present(to)
-        m, to = restore_nodes(m, type(m)), restore_nodes(to)
+        to = restore_nodes(to)
         src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
-        check_value(addressed, context)
+        addressed = restore_nodes(to_value(addressed, context), type(m))
         run.send(addressed)
         if not self._model.in_setup:
             self._model.handler(addressed)  # raises if there is no handler

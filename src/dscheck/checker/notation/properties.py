@@ -343,6 +343,9 @@ class ReadOnly(Run):
     def write(self, place: Place, value: Hashable) -> None:
         self._reject(f"assigns {place}", _CHANGE_ADVICE)
 
+    def write_default(self, place: Place, value: Hashable) -> None:
+        """Drop it, so that a property can read a missing key."""
+
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
         self._reject(f"changes {place}", _CHANGE_ADVICE)
 

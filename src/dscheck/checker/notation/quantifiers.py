@@ -92,11 +92,11 @@ def unwrap(annotation: Any) -> Any:
 
 
 def is_plain_data(annotation: Any, layout: Layout) -> bool:
-    """Return whether a type is finite, int, float or str, or a union, tuple or frozenset of such types."""
+    """Return whether a type is finite, int, float or str, or a union, tuple, frozenset or dict of these."""
     if isinstance(annotation, range) or universe(annotation, layout) is not None:
         return True
     annotation = unwrap(annotation)
-    if get_origin(annotation) in (Union, UnionType, tuple, frozenset):
+    if get_origin(annotation) in (Union, UnionType, tuple, frozenset, dict):
         parts = get_args(annotation)
         return bool(parts) and all(part is ... or is_plain_data(part, layout) for part in parts)
     return annotation in (int, float, str)

@@ -14,19 +14,24 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from dis import opmap
 from types import FrameType
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
-from dscheck.checker.notation.values import check_value, format_value
+from dscheck.checker.notation.values import format_value, is_value
 from dscheck.common.errors import ControlFlow, HiddenState, ModelError
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.frozen import FrozenMapping
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.nodes import Node
     from dscheck.checker.notation.operations import Event
+
+
+ABSENT: Final = 0
+"""The value at the place of a key that a dict lacks."""
 
 
 class Disabled(ControlFlow):
@@ -35,7 +40,7 @@ class Disabled(ControlFlow):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Collection:
-    """Identifies a tracked set. Its members are tested, counted or listed, but never read as one value."""
+    """Identifies a tracked set or dict. Its members are tested, counted or listed, never read as a whole."""
 
     owner: Model | Node
     name: str
@@ -43,6 +48,13 @@ class Collection:
     """Every possible member in canonical order; None for an open set, which can hold any value."""
     key: Hashable = None
     """Its key if it is a table entry; otherwise None."""
+    empty: FrozenMapping | None = None
+    """For a dict, whose members are its keys: the empty dict of its class."""
+
+    @property
+    def absent(self) -> Hashable:
+        """The value at the place of an element that is not a member."""
+        return False if self.empty is None else ABSENT
 
     def __str__(self) -> str:
         return _format_name(self, self.key)
@@ -50,7 +62,7 @@ class Collection:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Place:
-    """The smallest unit of state: a variable, a table entry, or the membership of one element in a set.
+    """The smallest unit of state: a variable, an entry of a table or dict, or an element's membership.
 
     A model has one object for each place, so places are compared by identity.
     """
@@ -58,14 +70,16 @@ class Place:
     owner: Model | Node
     name: str
     key: Hashable = None
-    """The table's key or the set's element; None for a plain variable."""
+    """The entry's key or the set's element; None for a plain variable."""
     within: Collection | None = None
-    """The set, if this place is the membership of the element `key`."""
+    """The set or dict, if this place is that of its possible member `key`."""
 
     def __str__(self) -> str:
         """Format it as in traces: ``s1.term``, ``s1.next[s2]``, ``s1.votes has s2``."""
         if self.within is None:
             return _format_name(self, self.key)
+        if self.within.empty is not None:
+            return f"{self.within}[{format_value(self.key)}]"
         return f"{self.within} has {format_value(self.key)}"
 
     @property
@@ -114,7 +128,7 @@ class Run(ABC):
     """One execution of a model method, with the operations that it can perform on the state."""
 
     bindings: Bindings
-    """The sets, lists, tables and counters that are bound to variables in this run."""
+    """The containers and counters that are bound to variables in this run."""
 
     is_setup = False
     """Whether it is a run of `setup`, which precedes the lookup of the model's methods."""
@@ -141,12 +155,12 @@ class Run(ABC):
         self.has_copies = True
 
     def assign(self, target: Target, value: Any) -> None:
-        """Bind another set, list, table or counter to a variable."""
+        """Bind another container or counter to a variable."""
         self.bindings.set(target, value)
 
-    def check_value(self, place: Place, value: Any) -> None:
-        """Raise ModelError if a value that is about to be written is mutable."""
-        check_value(value, place)
+    def is_value(self, place: Place, value: Any) -> bool:
+        """Return whether an object can be written as it is."""
+        return is_value(value)
 
     @abstractmethod
     def read(self, place: Place) -> Any:
@@ -155,6 +169,10 @@ class Run(ABC):
     @abstractmethod
     def write(self, place: Place, value: Hashable) -> None:
         """Set `place` to `value`; this takes effect only if the run succeeds."""
+
+    def write_default(self, place: Place, value: Hashable) -> None:
+        """Write the entry that reading a `defaultdict` has inserted. A read-only run drops it."""
+        self.write(place, value)
 
     @abstractmethod
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:

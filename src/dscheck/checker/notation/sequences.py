@@ -19,6 +19,7 @@ from typing import Any, ClassVar, NamedTuple, Self, cast
 from dscheck.checker.notation import values
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.held_objects import BorrowedContainer, is_augmented_assignment
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.values import CachedKey, NotAValue
@@ -26,6 +27,8 @@ from dscheck.common.errors import ModelError
 
 _BLIND_METHODS = ("append", "appendleft", "extend", "extendleft", "clear", "reverse")
 """Mutating methods whose result does not depend on the content, so that they observe nothing."""
+_STORING_METHODS = ("append", "appendleft", "insert", "__setitem__")
+"""Methods whose last argument becomes an item."""
 
 
 @dataclass(frozen=True)
@@ -247,8 +250,9 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
         """Call a mutating method as a blind update, observing only its result or exception."""
-        if name != "remove" and require_run(self._place).has_copies:
-            arguments = restore_nodes(arguments, self._place)
+        if name in _STORING_METHODS and arguments and not isinstance(arguments[-1], Items):
+            item = require_run(self._place).bindings.store(_freeze_argument(arguments[-1]), self._place)
+            arguments = (*arguments[:-1], restore_nodes(item, self._place))
         call = self._make_call(name, arguments)
         if name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
             result = self._unwrap_result(call.evaluate(_EMPTY))
@@ -260,10 +264,11 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
     def _make_call(self, name: str, arguments: Iterable[Any]) -> MethodCall:
         if {int}.issuperset(map(type, arguments)):
             return _cached_call(self.builtin_class, name, *arguments)  # type: ignore[arg-type]
-        frozen = tuple(map(_freeze_argument, arguments))
-        for argument in frozen:
-            if not isinstance(argument, Items):  # Items are already checked
-                values.check_value(argument, self._place)
+        frozen = tuple(
+            # Items are already checked.
+            argument if isinstance(argument, Items) else restore_nodes(to_value(argument, self._place))
+            for argument in map(_freeze_argument, arguments)
+        )
         return MethodCall(self.builtin_class, name, frozen)
 
 
@@ -355,16 +360,15 @@ def freeze_items(container: Any, context: object, stored_in: Place | None = None
             f"{context}: a deque variable cannot have a maxlen, because the state does not store it; write "
             "deque(...) without one, and call popleft() when it is full"
         )
-    items = Items(restore_nodes(tuple(container), stored_in))
-    values.check_value(items.items, context)
-    return items
+    convert = to_value if stored_in is None else require_run(stored_in).bindings.store
+    return Items(restore_nodes(convert(tuple(container), context), stored_in))
 
 
 def _freeze_argument(value: Any) -> Any:
     """Convert a slice or a counter to a value; return other arguments unchanged."""
     if isinstance(value, slice):
         return _Slice(*map(_freeze_argument, (value.start, value.stop, value.step)))
-    return value.value if isinstance(value, Counter) else restore_nodes(value)
+    return value.value if isinstance(value, Counter) else value
 
 
 def _thaw(value: Any, builtin_class: type[Any]) -> Any:

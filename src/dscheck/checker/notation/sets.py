@@ -14,6 +14,7 @@ from typing import Any
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.copies import restore_nodes
+from dscheck.checker.notation.frozen import SortedSet
 from dscheck.checker.notation.held_objects import BorrowedContainer, apply_reflected
 from dscheck.checker.notation.run import Collection, Run, current_run, is_starting_loop, require_run
 from dscheck.checker.notation.values import NotAValue, in_order
@@ -199,7 +200,9 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
         if not isinstance(value, Set):
             raise ModelError(f"{self._name}: {value!r} is not a set; write {{...}}, set(...) or set()")
         self._validate(value)
-        return TrackedSet(self._collection, BorrowedSet(value if type(value) is set else set(value)))
+        return TrackedSet(
+            self._collection, BorrowedSet(value if type(value) in (set, SortedSet) else set(value))
+        )
 
     def fill(self, members: Iterable[Any]) -> None:
         """Replace the content by `members`."""

@@ -14,9 +14,9 @@ from collections.abc import (
     MutableSet,
     ValuesView,
 )
-from copy import copy
+from copy import copy, deepcopy
 from dataclasses import dataclass
-from typing import Any, NoReturn, Protocol, TypeVar, cast
+from typing import Any, Final, NoReturn, Protocol, TypeVar, cast
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.held_objects import BorrowedContainer
@@ -25,6 +25,8 @@ from dscheck.checker.notation.values import NotAValue
 from dscheck.common.errors import ModelError
 
 T = TypeVar("T")
+
+DICT_ADVICE: Final = "declare a dict whose keys come and go, var({}) or var({...}, fixed_keys=False)"
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,7 @@ def each(value: T) -> dict[Any, T]:
     Raises:
         ModelError: `value` is itself a table.
     """
-    if isinstance(value, Each | dict):
+    if isinstance(value, Each):
         reject_nested_table()
     return cast("dict[Any, T]", Each(value))
 
@@ -53,14 +55,16 @@ def each(value: T) -> dict[Any, T]:
 def reject_nested_table() -> NoReturn:
     raise ModelError(
         "a table cannot hold tables; write `x: dict[tuple[K, L], V] = var(each(...))`, whose keys are pairs, "
-        "or a class of nodes with such a variable, and make a node for each key"
+        "or `var(each({}))` for a table of dicts"
     )
 
 
 def _detach(value: Any) -> Any:
-    """Return a copy of a set or list, or the value of a counter. Other values are immutable."""
+    """Return a copy of a set, list or dict, or the value of a counter. Other values are immutable."""
     if isinstance(value, Counter):
         return value.value
+    if isinstance(value, dict):
+        return deepcopy(value)
     return copy(value) if isinstance(value, MutableSet | MutableSequence) else value
 
 
@@ -175,7 +179,8 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
         entry = f"{self._variable}[{key!r}]"
         example = f"{entry}.clear()" if hasattr(self[key], "clear") else f"{entry} = None"
         raise ModelError(
-            f"{self._name}: the keys of a table cannot be deleted; reset the entry instead, as in {example}"
+            f"{self._name}: the keys of a table cannot be deleted; reset the entry instead, as in {example}, "
+            f"or {DICT_ADVICE}"
         )
 
     def replaced_by(self, value: Any) -> TrackedTable:

@@ -6,6 +6,7 @@ states are built from the result of `key`, never from a value's own ``==``.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Set
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
@@ -15,7 +16,7 @@ from itertools import repeat
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, ClassVar, Final
 
-from dscheck.checker.notation.introspection import Ranked, inspect_type
+from dscheck.checker.notation.introspection import FrozenContainer, Ranked, inspect_type
 from dscheck.common.errors import ControlFlow, ModelError
 from dscheck.common.text import escape_unprintable
 
@@ -129,6 +130,8 @@ def _format(value: Any) -> str:
     cls: Any = type(value)
     if cls in _ATOMS:
         return _safe_repr(value)
+    if isinstance(value, FrozenContainer):
+        cls = list if isinstance(value, deque) else next(c for c in (dict, list, set) if isinstance(value, c))
     if isinstance(value, frozenset) or cls is set:
         return f"{{{', '.join(map(_format, in_order(value)))}}}"
     if cls is list:
@@ -174,6 +177,11 @@ def check_value(value: object, context: object) -> None:
         raise ModelError(f"{context}: {problem}")
 
 
+def is_value(value: object) -> bool:
+    """Return whether `check_value` accepts an object."""
+    return type(value) in _ATOMS or not _find_problem(value, MAX_DEPTH)
+
+
 def is_valid_class(cls: type) -> bool:
     """Return whether instances of a class can be valid values."""
     return _find_class_problem(cls) is None
@@ -216,8 +224,7 @@ def _find_class_problem(cls: Any) -> str | None:
         return f"{description}, which can be iterated only once; write tuple(...)"
     problem = _MUTABLE if cls.__hash__ is None else _OPAQUE
     if issubclass(cls, Mapping):
-        declare = "declare a table, `x: dict[K, V] = var(each(0))`"
-        return f"{description}, {problem}; write tuple(d.items()), or {declare}"
+        return f"{description}, {problem}; write {'tuple(d.items())' if cls is dict else 'dict(...)'}"
     if issubclass(cls, Set) and not issubclass(cls, frozenset):
         return f"{description}, {problem}; write frozenset(...), or declare a set, `x: set[T] = var(set())`"
     if is_dataclass(cls) and not cls.__dataclass_params__.frozen:  # type: ignore[union-attr]

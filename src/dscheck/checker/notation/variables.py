@@ -11,9 +11,12 @@ from typing import Any, TypeVar, cast
 from dscheck.checker.notation import values
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter, CounterStart
+from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
+from dscheck.checker.notation.entries import list_entries
+from dscheck.checker.notation.frozen import DICT_CLASSES, FrozenMapping, find_builtin_class, freeze, to_value
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.run import Place, current_run, reject_cached_caller, require_run
+from dscheck.checker.notation.run import ABSENT, Place, current_run, reject_cached_caller, require_run
 from dscheck.checker.notation.sequences import (
     BorrowedSequence,
     TrackedDeque,
@@ -28,38 +31,41 @@ from dscheck.common.errors import ModelError
 T = TypeVar("T")
 
 
-def var(initial: T) -> T:
+def var(initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a state variable of a model or node: ``term: int = var(0)``. It survives crashes.
 
     Args:
-        initial: The initial value: an immutable value, a set, a list, a deque, a non-empty dict, `each(...)`
-            or `counter(...)`.
+        initial: The initial value: an immutable value, a set, a list, a deque, a dict, `each(...)` or
+            `counter(...)`.
+        fixed_keys: Whether a `dict` with entries declares a table, which keeps exactly those keys.
 
     Raises:
         ModelError: The value, or an element of the container, is mutable or cannot be compared.
     """
-    return cast(T, _declare(initial, durable=True))
+    return cast(T, _declare(initial, durable=True, fixed_keys=fixed_keys))
 
 
-def durable(initial: T) -> T:
-    """Declare a node variable that survives a crash, as if on disk. `initial` and errors are as for `var`."""
-    variable = _declare(initial, durable=True)
+def durable(initial: T, *, fixed_keys: bool = True) -> T:
+    """Declare a node variable that survives a crash, as if on disk. It takes the arguments of `var`."""
+    variable = _declare(initial, durable=True, fixed_keys=fixed_keys)
     variable.is_declared_durable = True
     return cast(T, variable)
 
 
-def volatile(initial: T) -> T:
-    """Declare a node variable that a crash resets, as if in memory. `initial` and errors are as for `var`."""
-    return cast(T, _declare(initial, durable=False))
+def volatile(initial: T, *, fixed_keys: bool = True) -> T:
+    """Declare a node variable that a crash resets, as if in memory. It takes the arguments of `var`."""
+    return cast(T, _declare(initial, durable=False, fixed_keys=fixed_keys))
 
 
-def _declare(initial: Any, *, durable: bool) -> Variable:
+def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variable:
     if isinstance(initial, set):
         return SetVariable(frozenset(initial), durable)
     if isinstance(initial, Each):
         return TableVariable(_declare(initial.value, durable=durable))
-    if type(initial) is dict and initial:
-        return _declare_entries({key: _declare(entry, durable=durable) for key, entry in initial.items()})
+    if fixed_keys and type(initial) is dict and (table := _declare_table(initial, durable)):
+        return table
+    if find_builtin_class(initial) in DICT_CLASSES:
+        return DictVariable(initial, durable)
     if isinstance(initial, CounterStart):
         return CounterVariable(initial.value, durable)
     if isinstance(initial, list | deque):
@@ -67,14 +73,15 @@ def _declare(initial: Any, *, durable: bool) -> Variable:
     return Variable(initial, durable)
 
 
-def _declare_entries(entries: dict[Any, Variable]) -> Variable:
-    """Declare a table with an explicit initial value for each key."""
-    first, *others = entries.values()
-    if isinstance(first, TableVariable):
+def _declare_table(initial: dict[Any, Any], durable: bool) -> Variable | None:
+    """Declare a table, if the entries are all sets, all lists, all counters, or all values."""
+    entries = {key: _declare(entry, durable=durable) for key, entry in initial.items()}
+    classes = set(map(type, entries.values()))
+    if TableVariable in classes:
         reject_nested_table()
-    if any(type(other) is not type(first) for other in others):
-        raise ModelError("the entries of a table must be all sets, all lists, all counters, or all values")
-    return TableVariable(first, entries)
+    if len(classes) != 1 or DictVariable in classes:
+        return None
+    return TableVariable(next(iter(entries.values())), entries)
 
 
 class Variable:
@@ -88,10 +95,11 @@ class Variable:
     """Whether reading it returns the value at its place, instead of a tracked object."""
     is_declared_durable = False
     """Whether it was declared with `durable` instead of `var`, which suggests that nodes should crash."""
+    empty: FrozenMapping | None = None
+    """For a dict: the empty dict of its class."""
 
     def __init__(self, initial: Any, durable: bool) -> None:
-        values.check_value(initial, "initial value of a variable")
-        self.initial = initial
+        self.initial = to_value(initial, "initial value of a variable")
         self.durable = durable
         self.name = ""
 
@@ -110,16 +118,16 @@ class Variable:
         """Assign the variable, or its table entry `key`."""
         place = owner.layout.place(owner, self.name, key)
         run = require_run(place)
+        if not run.is_value(place, value):
+            value = run.bindings.store(value, place)
         if run.has_copies:
             value = restore_nodes(value, place)
-        run.check_value(place, value)
         run.write(place, value)
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Validate `value`, and return the object that the variable holds after it is assigned."""
         place = owner.layout.place(owner, self.name, key)
-        values.check_value(value, place)
-        return restore_nodes(value, place)
+        return restore_nodes(to_value(value, place), place)
 
     def present(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Return the result of reading the variable after `value` was assigned."""
@@ -134,6 +142,7 @@ class ObjectVariable(Variable, ABC):
     """A variable that reads as a tracked object, which can be changed or passed on without an observation."""
 
     holds_value = False
+    is_buffered = False
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
         run = current_run()
@@ -181,6 +190,40 @@ class SetVariable(ObjectVariable):
 
     def initial_at(self, place: Place) -> bool:
         return values.key(place.key) in map(values.key, self.initial)
+
+
+class DictVariable(ObjectVariable):
+    """A dict whose keys come and go, with one place for each key that it has had."""
+
+    is_buffered = True
+
+    def __init__(self, initial: dict[Any, Any], durable: bool) -> None:
+        found: list[Any] = []
+        super().__init__(freeze(initial, "initial value of a variable", found), durable)
+        if len(set(map(id, found))) < len(found):
+            raise ModelError(
+                "initial value of a variable: two entries refer to the same object, so changing one would "
+                "change both; create one for each, as in {key: [] for key in ...}"
+            )
+        self.empty = self.initial.with_items(())
+        self._entries = list_entries(self.initial)
+
+    def get(self, owner: Any, key: Hashable = None) -> Any:
+        held = super().get(owner, key)
+        return held.container if isinstance(held, BorrowedDict) else held
+
+    def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedDict:
+        return TrackedDict(owner.layout.collection(owner, self.name, key))
+
+    def prepare_write(
+        self, owner: Any, held: TrackedDict | BorrowedDict, key: Hashable = None
+    ) -> Callable[[], None]:
+        collection = owner.layout.collection(owner, self.name, key)
+        is_own = isinstance(held, TrackedDict) and held._collection is collection
+        return open_buffer(collection).prepare_write(None if is_own else held.to_builtin())
+
+    def initial_at(self, place: Place) -> Any:
+        return self._entries.get(place.key, ABSENT)
 
 
 class TableVariable(ObjectVariable):
@@ -240,7 +283,7 @@ class SequenceVariable(ObjectVariable):
     """A list or deque, stored as one value. A run observes only the results of the methods that it calls."""
 
     def __init__(self, initial: list[Any] | deque[Any], durable: bool) -> None:
-        if nested := [item for item in initial if isinstance(item, list | deque | set | dict)]:
+        if nested := [item for item in initial if isinstance(item, list | deque | set)]:
             raise ModelError(
                 f"initial value of a variable: the item {values.format_value(nested[0])} is a "
                 f"{type(nested[0]).__name__}, which can change in place without the checker noticing; "

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence, Set
 from traceback import format_exception_only
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.marks import Declared, mark
 from dscheck.checker.notation.run import Disabled
-from dscheck.checker.notation.values import check_value, key
+from dscheck.checker.notation.values import key
 from dscheck.common.errors import ModelError, user_code
 from dscheck.common.limits import raise_if_out_of_memory
 
@@ -56,8 +57,7 @@ def evaluate_view(declared: Declared, model: Model, args: Sequence[Any]) -> Hash
         raise_if_out_of_memory(raised)
         text = "".join(format_exception_only(raised)).strip()
         raise ModelError(f"{declared} raised {text}").with_traceback(raised.__traceback__) from raised
-    check_value(value, f"the result of {declared}")
-    return None if value is None else key(value)
+    return None if value is None else key(to_value(value, f"the result of {declared}"))
 
 
 def evaluate_message_view(model: Model, message: Message) -> Hashable:
@@ -80,5 +80,6 @@ def _freeze(value: Any) -> Any:
     if isinstance(value, Set):
         return frozenset(value)
     if isinstance(value, Mapping):
-        return frozenset((name, _freeze(part)) for name, part in value.items())
+        items = ((name, _freeze(part)) for name, part in value.items())
+        return tuple(items) if isinstance(value, OrderedDict) else frozenset(items)
     return value

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from dscheck.checker.notation.frozen import sort_keys
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
+from dscheck.checker.notation.run import ABSENT, Collection, Disabled, Place, Run, running
 from dscheck.checker.notation.values import key
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.plain.identity import is_identical
@@ -53,7 +54,7 @@ class PlainRun(Run):
     def note_copy(self) -> None:
         raise Unsupported
 
-    # -- variables that are not plain attributes: counters, and the places of faults
+    # -- variables that are not plain attributes: counters, dicts, and the places of faults
 
     @property
     def bindings(self) -> Bindings:
@@ -64,12 +65,17 @@ class PlainRun(Run):
         """Ignore it: each run gets new bindings at its first use of them."""
 
     def read(self, place: Place) -> Any:
+        if place.within is not None:
+            return self.state.dicts[place.within].get(place.key, ABSENT)
         values, name = self.state.homes[place]
         return values[name]
 
     def write(self, place: Place, value: Hashable) -> None:
         self.state.written[place] = value
         self.state.loader(place)(value)
+
+    def write_default(self, place: Place, value: Hashable) -> None:
+        self.state.defaults[place] = value
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         return function(self.read(place))
@@ -88,9 +94,11 @@ class PlainRun(Run):
             members.discard(element)
 
     def size(self, collection: Collection) -> int:
-        return len(self.state.sets[collection])
+        return len((self.state.sets if collection.empty is None else self.state.dicts)[collection])
 
     def members(self, collection: Collection) -> Iterator[Any]:
+        if collection.empty is not None:
+            return iter(sort_keys(self.state.dicts[collection]))
         return iter(list(self.state.sets[collection]))
 
     # -- choices and messages
@@ -112,7 +120,11 @@ class PlainRun(Run):
         known: dict[tuple[Node, Message], tuple[Message, Message]] = {}
 
         def send(to: Node, m: Message) -> None:
-            original, addressed = known.get((to, m), (None, None))
+            try:
+                original, addressed = known.get((to, m), (None, None))
+            except TypeError:  # a field is a dict
+                Node.send(node, to, m)
+                return
             if addressed is not None and is_identical(original, m):
                 self.state.needs_finish = True
                 self.sent.append(addressed)

@@ -2,7 +2,8 @@
 
 A variable is a descriptor without `__set__`, so an instance attribute of its name hides it. While the state
 is installed, reading a variable is therefore an ordinary attribute read. Assignments reach `__setattr__`,
-which calls the variable's writer. Counters stay descriptors, and use the current run.
+which calls the variable's writer. Counters, and tables of counters or dicts, stay descriptors and use the
+current run.
 """
 
 from __future__ import annotations
@@ -13,11 +14,13 @@ from functools import partial
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from dscheck.checker.notation.held_objects import Bindings
+from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.sequences import TrackedDeque
+from dscheck.checker.notation.values import NotAValue
 from dscheck.checker.notation.variables import (
     CounterVariable,
+    DictVariable,
     SequenceVariable,
     SetVariable,
     TableVariable,
@@ -33,8 +36,10 @@ from dscheck.checker.plain.containers import (
     Unsupported,
     Written,
 )
+from dscheck.checker.plain.dicts import PlainDict, load_entry
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.model import Model
 
 T = TypeVar("T")
@@ -59,17 +64,28 @@ class PlainState:
         self.attributes: dict[Any, dict[str, Any]] = {}
         """The instance dict of each model and node while the state is installed."""
         self.sets: dict[Collection, PlainSet] = {}
+        self.dicts: dict[Collection, dict[Any, Any]] = {}
+        """The entries of each dict variable."""
+        self.buffers: dict[Any, Any] = {}
+        """Those of the run's bindings, if it has any."""
+        self.defaults: Written = {}
+        """The entries that the run has inserted by reading a `defaultdict`."""
+        self.restored: list[Any] = []
+        """The assigned containers of the last finished run. They no longer have the content that it left."""
         self.homes: dict[Place, _Home] = {}
-        """Where each place is stored that is neither a list nor a member of a set."""
+        """Where each place is stored that is neither a list nor a member of a set or dict."""
         self._sequences: dict[Place, PlainSequence] = {}
         self._assigned: dict[int, tuple[Any, Any, dict[Any, Any], Hashable]] = {}
         """By the id of a container: the container, the object that replaces it in this run, and its home."""
         self._borrowed: list[tuple[Any, Any]] = []
         """The built-in containers that this run has assigned, each with a copy from that moment."""
+        self._assigned_dicts: list[tuple[dict[str, Any], str, PlainDict]] = []
+        """The home and the original object of each dict variable that this run has assigned."""
         self._bindings: Bindings | None = None
         hidden: dict[Place, Any] = {}
         for model in models:
             layout = model.layout
+            self.dicts |= {one: {} for one in layout.collections if one.empty is not None}
             with layout.lock:
                 for owner in (model, *layout.nodes):
                     self._add_owner(owner)
@@ -92,6 +108,8 @@ class PlainState:
 
     def loader(self, place: Place) -> Setter:
         """Return the function that sets the value of a place without logging it."""
+        if place.within in self.dicts:
+            return partial(load_entry, self.dicts[place.within], place)
         if place.within is not None:
             return partial(self.sets[place.within].load, place)
         if place in self._sequences:
@@ -107,20 +125,28 @@ class PlainState:
 
     @property
     def bindings(self) -> Bindings:
-        """The counters that this run has used."""
+        """The counters and dicts that this run has used."""
         if self._bindings is None:
-            self._bindings = Bindings()
+            self.swap_bindings(Bindings())
             self.needs_finish = True
-        return self._bindings
+        return cast(Bindings, self._bindings)
 
-    def finish(self) -> None:
-        """Complete `written` after a method has returned.
+    def swap_bindings(self, bindings: Bindings | None) -> Bindings | None:
+        """Replace the bindings, and return the previous ones. Those of one state are not valid in another."""
+        previous, self._bindings = self._bindings, bindings
+        self.buffers = bindings.buffers if bindings else {}
+        return previous
+
+    def finish(self, read_only: Layout | None = None) -> None:
+        """Complete `written` after a method has returned, without the `defaults` of a read-only model.
 
         Raises:
             Unsupported: Two variables refer to one container.
         """
         if self._bindings is not None:
             self._bindings.commit()
+            if self.buffers:
+                self._finish_dicts(self._bindings, read_only)
         if self._assigned:
             self._log_assignments()
         self.abandon()
@@ -128,9 +154,14 @@ class PlainState:
     def abandon(self) -> None:
         """End a run without completing `written`. It still lists every place that has to be reloaded."""
         self.needs_finish = False
+        self.restored.clear()
         if self._bindings is not None:
-            self._bindings.restore()
-            self._bindings = None
+            self.restored += self._bindings.restore()
+            self.swap_bindings(None)
+            self.defaults.clear()
+            while self._assigned_dicts:
+                attributes, name, original = self._assigned_dicts.pop()
+                attributes[name] = original
         if self._assigned:
             self._undo_assignments()
 
@@ -140,10 +171,12 @@ class PlainState:
         writers: dict[str, Setter] = {}
         self.attributes[owner] = attributes = {**vars(owner), "_plain_writers": writers}
         for name, variable in variables_of(type(owner)).items():
-            if not isinstance(variable, TableVariable):
+            if isinstance(variable, DictVariable):
+                writers[name] = self._add_dict(variable, owner, attributes)
+            elif not isinstance(variable, TableVariable):
                 if not isinstance(variable, CounterVariable):
                     writers[name] = self._add_entry(variable, owner, None, (attributes, name))
-            elif not isinstance(variable.entries, CounterVariable):
+            elif not isinstance(variable.entries, CounterVariable | DictVariable):
                 table = PlainTable(owner, name, variable.entries, self.written)
                 keys = owner.layout.keys(owner, name)
                 for key in keys:
@@ -173,6 +206,21 @@ class PlainState:
 
         return write
 
+    def _add_dict(self, variable: DictVariable, owner: Any, attributes: dict[str, Any]) -> Setter:
+        name = variable.name
+        attributes[name] = original = PlainDict(
+            owner.layout.collection(owner, name), self, Target(owner, variable)
+        )
+
+        def assign(value: Any) -> None:
+            if isinstance(value, PlainDict):
+                value.bind()
+            variable.set(owner, value)
+            self._assigned_dicts.append((attributes, name, original))
+            attributes[name] = variable.get(owner)
+
+        return assign
+
     def _add_container(self, container: Any, home: _Home) -> Setter:
         values, name = home
         values[name], identity = container, id(container)
@@ -190,6 +238,15 @@ class PlainState:
         return assign
 
     # -- assignments of whole containers
+
+    def _finish_dicts(self, bindings: Bindings, read_only: Layout | None) -> None:
+        assigned = [id(content) for _, content, _, _ in self._assigned.values()]
+        for holder, container in bindings.claims.values():
+            if id(container) in assigned or (isinstance(holder, Place) and isinstance(container, NotAValue)):
+                raise Unsupported  # a dict and another variable may share it
+        for place, entry in self.defaults.items():
+            if place.owner.layout is not read_only:
+                self.written[place] = entry
 
     def _log_assignments(self) -> None:
         assigned = self._assigned
@@ -210,6 +267,7 @@ class PlainState:
         while self._borrowed:  # a container may be a global, which no run may modify
             content, before = self._borrowed.pop()
             if content != before:
+                self.restored.append(content)
                 content.clear()
                 refill = content.update if type(content) in (set, dict) else content.extend
                 refill(before)

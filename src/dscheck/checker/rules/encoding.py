@@ -41,9 +41,8 @@ class Encoding:
             dict.fromkeys([*self.layout.places, *(p for start in self.layout.starts for p in start.values)])
         )
         for place in self._fixed:
-            # Value 0 of a membership is always False, because groups count the non-zero slots.
-            zero = self.layout.default(place) if place.within is None else False
-            self.slots.declare(place, zero, place.within)
+            if place.within is None:
+                self.slots.declare(place, self.layout.default(place))
             self.slots.allocate(place)
         for monitored_property in monitored:
             self.slots.adopt(monitored_property.place, monitored_property.monitor)
@@ -57,7 +56,7 @@ class Encoding:
         return StateView(self, state)
 
     def places(self) -> Iterator[Place]:
-        """Yield the places of all variables: the fixed ones, later members of open sets, and monitors."""
+        """Yield the places of all variables: the fixed ones, later members of collections, and monitors."""
         yield from self._fixed
         fixed = set(self._fixed)
         for collection in self.layout.collections:

@@ -64,7 +64,7 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
         if collection.owner is node and collection.universe is None and not layout.is_durable(collection):
             # Observe the members: the footprint must also cover elements that have no place yet.
             for element in run.members(collection):
-                run.put(collection, element, False)
+                run.write(layout.member_place(collection, element), collection.absent)
     for place in layout.places:
         if place.owner is node and not layout.is_durable(place):
             run.write(place, layout.default(place))

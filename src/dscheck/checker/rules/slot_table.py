@@ -27,13 +27,22 @@ class _Declaration(NamedTuple):
     """The place is a member of these while it has another value."""
 
 
+class _Declarations(dict[Place, _Declaration]):
+    def __missing__(self, place: Place) -> _Declaration:
+        """Declare a member of a set or dict. Its value 0 is absence, since groups count non-zero slots."""
+        if place.within is None:
+            raise KeyError(place)
+        self[place] = declaration = _Declaration(place.within.absent, [place.within])
+        return declaration
+
+
 class Slots:
     """Every place of one model that has, or may get, a slot."""
 
     def __init__(self, rules: Rules, *, batches_values: bool = True) -> None:
         self._batches_values = batches_values
         self._rules = rules
-        self._declared: dict[Place, _Declaration] = {}
+        self._declared = _Declarations()
         self._adopted: dict[Place, Values] = {}
         self._slots: dict[Place, Slot] = {}
         self._groups: dict[Collection, Group] = {}

@@ -99,8 +99,8 @@ class System(CompiledModel):
         self.spec = System(spec, properties=(), seed=self._seed, surroundings=surroundings, legacy=legacy)
         if any(self.spec.encoding.default):
             raise ModelError(
-                f"{declared}: a set of {self.spec.model} is declared with members, and a mapping starts from "
-                "empty sets; declare it as set() there, and add the members in setup"
+                f"{declared}: a set or dict of {self.spec.model} is declared with members, and a mapping "
+                "starts from empty ones; declare it as set() or {} there, and add the members in setup"
             )
         self._add(mapping_instances(self.model, declared, self.spec.model))
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.operations import Abandoned, Failed, Invoked, Responded
@@ -167,37 +168,43 @@ def diff_variables(system: System, before: State, after: State) -> Iterator[Chan
 
 
 def read_variables(system: System, state: State) -> dict[Place | Collection, Any]:
-    """Return the value of each variable. A set is one entry; a table has one entry per key."""
+    """Return the value of each variable. A set or dict is one entry; a table has one entry per key."""
     members: dict[Collection, list[Any]] = {one: [] for one in system.model.layout.collections}
     values: dict[Place | Collection, Any] = {}
     for place, value in system.view(state).variables():
         values[place.within or place] = value
-        if place.within is not None:
-            elements = members.setdefault(place.within, [])
-            if value:
-                elements.append(place.key)
-    values.update((collection, frozenset(elements)) for collection, elements in members.items())
+        if place.within is not None and value:
+            members[place.within].append((place.key, value))
+    for collection, entries in members.items():
+        is_set = collection.empty is None
+        values[collection] = (
+            frozenset(key for key, _ in entries) if is_set else join_entries(collection, entries)
+        )
     return values
 
 
 def format_variables(system: System, state: State) -> dict[str, str]:
-    """Return each variable with its formatted value. A set is one entry; a table has one entry per key."""
-    members: dict[str, list[str]] = {}
+    """Return each variable with its formatted value. A set or dict is one entry; a table has one per key."""
+    members: dict[Collection, list[Any]] = {
+        one: [] for one in system.model.layout.collections if one.empty is not None
+    }
     values: dict[str, str] = {}
     for place, value in system.view(state).variables():
-        name = display_name(place)
-        if place.within is None:
-            values[name] = format_value(value)
-        else:
-            members.setdefault(name, [])
+        values[display_name(place)] = "" if place.within else format_value(value)
+        if place.within is not None:
+            entries = members.setdefault(place.within, [])
             if value:
-                members[name].append(format_value(place.key))
-            values[name] = f"{{{', '.join(members[name])}}}"
+                entries.append((place.key, value))
+    for collection, entries in members.items():
+        if collection.empty is None:  # the members of a finite type are in the order of its declaration
+            values[str(collection)] = f"{{{', '.join(format_value(key) for key, _ in entries)}}}"
+        else:
+            values[str(collection)] = format_value(join_entries(collection, entries))
     return values
 
 
 def display_name(place: Place) -> str:
-    """Return the name of a place in traces. A set member is shown under the name of its set."""
+    """Return the name of a place in traces. A member is shown under the name of its set or dict."""
     return str(place.within or place)
 
 

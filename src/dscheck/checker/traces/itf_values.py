@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum, Flag
@@ -74,9 +75,11 @@ def _encode(value: Any, depth: int) -> Any:
     if (parts := list_fields(value)) is not None:
         record = {name: _encode(part, depth + 1) for name, part in parts.items()}
         return {"tag": type(value).__name__, "value": record}
-    if isinstance(value, Items | list):
+    if isinstance(value, dict):
+        return {"#map": [[_encode(part, depth + 1) for part in pair] for pair in value.items()]}
+    if isinstance(value, Items | list | deque):
         return [_encode(item, depth + 1) for item in value]
-    if isinstance(value, tuple | frozenset):
+    if isinstance(value, tuple | frozenset | set):
         items = [_encode(item, depth + 1) for item in in_order(value)]
         return {"#tup" if isinstance(value, tuple) else "#set": items}
     return {"#unserializable": format_value(value)}

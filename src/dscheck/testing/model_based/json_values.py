@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -24,7 +25,7 @@ def to_json(value: Any) -> Any:
         return value
     if (parts := _list_parts(value)) is not None:
         return {name: to_json(part) for name, part in parts.items()}
-    if isinstance(value, frozenset | set | tuple | list | Items):
+    if isinstance(value, frozenset | set | tuple | list | deque | Items):
         return list(map(to_json, in_order(value)))
     return format_value(value)
 
@@ -48,9 +49,9 @@ def matches(value: Any, data: Any) -> bool:
         if (parts := _list_parts(value)) is not None:
             has_same_keys = isinstance(data, dict) and data.keys() == parts.keys()
             return has_same_keys and all(matches(part, data[name]) for name, part in parts.items())
-        if isinstance(value, frozenset):
+        if isinstance(value, frozenset | set):
             return isinstance(data, list) and matches_in_any_order(value, data)
-        if isinstance(value, tuple | list | Items):
+        if isinstance(value, tuple | list | deque | Items):
             items = list(value)
             return isinstance(data, list) and len(items) == len(data) and all(map(matches, items, data))
     expected = to_json(value)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
@@ -137,7 +138,7 @@ def _name_nodes(value: Any) -> Any:
         return value.name
     if isinstance(value, dict):
         return {_name_nodes(key): _name_nodes(entry) for key, entry in value.items()}
-    for classes, plain in ((tuple, tuple), (frozenset | set, frozenset), (list | Items, list)):
+    for classes, plain in ((tuple, tuple), (frozenset | set, frozenset), (list | deque | Items, list)):
         if isinstance(value, classes):
             return plain(map(_name_nodes, value))
     fields = list_fields(value)

@@ -8,12 +8,16 @@ decision tree, and `tree` is its index in `System.instances`.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Collection, Sequence
+from copy import deepcopy
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, NoReturn
 from zlib import crc32
 
+from dscheck.checker.notation.frozen import FrozenMapping
+from dscheck.checker.notation.introspection import rebuild
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.sequences import Items
@@ -282,10 +286,22 @@ def to_plain(value: Any) -> Any:
     """Convert a model's value to plain Python data, with nodes replaced by their names."""
     if isinstance(value, Node):
         return value.name
-    if type(value) in (tuple, frozenset):
-        return type(value)(map(to_plain, value))
-    if type(value) is dict:
-        return {to_plain(key): to_plain(entry) for key, entry in value.items()}
-    if isinstance(value, Items):
+    if type(value) is tuple:
+        return tuple(map(to_plain, value))
+    if type(value) is frozenset:
+        return frozenset(map(_to_hashable, value))
+    if isinstance(value, dict):
+        return {_to_hashable(key): to_plain(entry) for key, entry in value.items()}
+    if isinstance(value, Items | list | deque):
         return list(map(to_plain, value))
-    return value
+    if isinstance(value, set):
+        return set(map(_to_hashable, value))
+    return deepcopy(value) if _has_dict(value) else value  # an adapter may change a dict in a message
+
+
+def _to_hashable(value: Any) -> Any:
+    return value if _has_dict(value) else to_plain(value)
+
+
+def _has_dict(value: Any) -> bool:
+    return rebuild(value, lambda part: None if isinstance(part, FrozenMapping) else part) is not value

@@ -24,7 +24,7 @@ from dscheck.checker.traces.itf_values import (
 )
 from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
 from dscheck.trace_validation.readings import Reading
-from dscheck.trace_validation.semantics.large_values import LongItems
+from dscheck.trace_validation.semantics.large_values import Entries, LongItems
 from dscheck.trace_validation.semantics.matching import abridge, describe
 from dscheck.trace_validation.semantics.network import Envelope, count_copies
 from dscheck.trace_validation.semantics.state import Cell, Cells, Move, decode
@@ -46,6 +46,8 @@ class _Renderer:
         """The sorted members of each set, by the id of the cell's value."""
         self._texts: dict[int, str] = {}
         """Those members joined as text, by the same id."""
+        self._items: dict[tuple[int, int], tuple[Any, Any]] = {}
+        """One object for each item of a dict, by the ids of its key and value."""
         self._ranks: dict[Cell, dict[int, int]] = {}
         """For each set variable, the position of each member (by id) when the set was last sorted.
 
@@ -53,6 +55,8 @@ class _Renderer:
         """
 
     def format(self, cell: Cell, value: Any) -> str:
+        if type(value) is Entries:
+            return f"{{{', '.join(self._map_entries(_format_entry, cell, value))}}}"
         if isinstance(cell, Collection) and cell.universe is not None:
             members = decode(cell, value)
             return f"{{{', '.join(format_value(one) for one in cell.universe if one in members)}}}"
@@ -68,6 +72,8 @@ class _Renderer:
         return {str(cell): make_entry(cell, self._encode(cell, value)) for cell, value in variables}
 
     def _encode(self, cell: Cell, value: Any) -> Any:
+        if type(value) is Entries:
+            return {"#map": self._map_entries(_encode_entry, cell, value)}
         if isinstance(cell, Collection) or type(value) is frozenset:
             return {"#set": self._map(encode_value, self._sort(cell, value))}
         if isinstance(value, LongItems):
@@ -87,12 +93,29 @@ class _Renderer:
             self._sorted[id(value)] = members
         return self._sorted[id(value)]
 
+    def _map_entries(self, function: Callable[[Any], Any], cell: Cell, entries: Entries) -> list[Any]:
+        """Apply a function to each item of a dict, in order."""
+        if id(entries) not in self._sorted:
+            self._sorted[id(entries)] = [
+                self._items.setdefault((id(item[0]), id(item[1])), item)
+                for item in decode(cell, entries).items()
+            ]
+        return self._map(function, self._sorted[id(entries)])
+
     def _map(self, function: Callable[[Any], Any], items: Sequence[Any]) -> list[Any]:
         results = self._results[function]
         return [
             results[name] if (name := id(item)) in results else results.setdefault(name, function(item))
             for item in items
         ]
+
+
+def _format_entry(item: tuple[Any, Any]) -> str:
+    return ": ".join(map(format_value, item))
+
+
+def _encode_entry(item: tuple[Any, Any]) -> list[Any]:
+    return list(map(encode_value, item))
 
 
 def format_variables(variables: Cells) -> dict[str, str]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.variables import TableVariable, variables_of
+from dscheck.checker.notation.variables import DictVariable, TableVariable, variables_of
 from dscheck.common.lexicon.cells import LOG_LEVELS
 from dscheck.trace_validation.inputs.line_records import LineRecord, Prefix
 from dscheck.trace_validation.readings import LogError, Reading, Start
@@ -262,6 +262,6 @@ class DefaultMapping:
             return False
         if not (name in self._variables or name in self._properties) or hasattr(type(self._model), name):
             return False
-        return not isinstance(self._variables.get(name), TableVariable) or all(
+        return not isinstance(self._variables.get(name), TableVariable | DictVariable) or all(
             type(v) is dict for v in value.values()
         )

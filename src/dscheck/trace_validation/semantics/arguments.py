@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from decimal import Decimal
 from itertools import product
@@ -16,6 +16,7 @@ from math import isfinite
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
+from dscheck.checker.notation.frozen import freeze
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.quantifiers import universe, unwrap
 from dscheck.trace_validation.readings import LogError
@@ -106,6 +107,16 @@ def _read_container(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
     container, parts = get_origin(annotation), get_args(annotation)
     if type(logged) is str:  # a cell of a table
         logged = _parse_printed(logged)
+    if container is dict:
+        logged = {} if logged == [] else logged  # the text {} is also the empty set
+        if not isinstance(logged, Mapping):
+            return []
+        key_type, value_type = parts
+        pairs = [
+            product(_read_value(key_type, name, layout), _read_value(value_type, value, layout))
+            for name, value in logged.items()
+        ]
+        return [freeze(dict(items), "an argument") for items in product(*pairs)]
     if not (isinstance(logged, list | tuple) or (isinstance(logged, Set) and container is frozenset)):
         return []
     if container is frozenset or parts[-1] is ...:

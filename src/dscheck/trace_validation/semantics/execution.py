@@ -10,21 +10,23 @@ import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dis import get_instructions
 from functools import cache
+from operator import is_
 from types import CodeType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation import actions
+from dscheck.checker.notation.frozen import sort_keys
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
 from dscheck.checker.notation.sequences import Items, MethodCall
-from dscheck.checker.notation.values import check_value, key, order
+from dscheck.checker.notation.values import is_value, key, order
 from dscheck.checker.rules.monitors.properties import (
     MonitoredProperty,
     monitored_properties,
 )
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import check_event_is_monitored
-from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems, toggle_member
+from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, Entries, LongItems, toggle_member
 from dscheck.trace_validation.semantics.matching import ATOMS, matches
 from dscheck.trace_validation.semantics.network import Network
 from dscheck.trace_validation.semantics.state import Base, Cell, Cells
@@ -54,11 +56,16 @@ class Context(NamedTuple):
         for place in layout.places:
             if place.within is None:
                 cells[place] = layout.default(place)
+            elif place.within.empty is not None:
+                cells[place.within] = cells.get(place.within, Entries()).replace(
+                    place.key, layout.default(place)
+                )
             else:
                 cells.setdefault(place.within, frozenset())
                 if layout.default(place):
                     cells[place.within] |= {place}
-        cells |= {collection: frozenset() for collection in layout.collections if collection not in cells}
+        for collection in layout.collections:
+            cells.setdefault(collection, frozenset() if collection.empty is None else Entries())
         cells |= {one.place: one.monitor.start for one in monitored}
         return cls(model, Base(cells), Network(model), monitored, list(cells))
 
@@ -121,17 +128,20 @@ class Execution(Run):
     # -- variables
 
     def read(self, place: Place | Collection) -> Any:
+        if type(place) is Place and place.within is not None:  # only a dict reads its members so
+            return self.read(place.within).get(place.key)
         if self.reads is not None:
             self.reads.add(place)
         return self.delta[place] if place in self.delta else self._shared[place]
 
-    def check_value(self, place: Place, value: Any) -> None:
-        if type(value) not in ATOMS:
-            _check_new_parts(value, self.get(place), place)
+    def is_value(self, place: Place, value: Any) -> bool:
+        return type(value) in ATOMS or _are_new_parts_values(value, self.get(place))
 
     def write(self, place: Place, value: Hashable) -> None:
         if place.within is None:
             self.set(place, value)
+        elif place.within.empty is not None:
+            self.set(place.within, self.get(place.within).replace(place.key, value))
         else:
             members = self.get(place.within)
             if (place in members) != value:
@@ -158,6 +168,8 @@ class Execution(Run):
         return len(self.read(collection))
 
     def members(self, collection: Collection) -> Iterator[Any]:
+        if collection.empty is not None:
+            return iter(sort_keys(name for name, _ in self.read(collection).items()))
         if collection.universe is None:
             return iter(sorted((place.key for place in self.read(collection)), key=order))
         return (element for element in collection.universe if self.contains(collection, element))
@@ -259,23 +271,17 @@ def _list_allowed(options: Sequence[Any], logged: Any) -> Sequence[int]:
     return [index for index, option in enumerate(options) if matches(option, logged)]
 
 
-def _check_new_parts(value: Any, old: Any, place: Place) -> None:
-    """Check that a value is immutable, skipping the parts of a tuple or set that the old one had."""
+def _are_new_parts_values(value: Any, old: Any) -> bool:
+    """Return whether an object is a value, skipping the parts of a tuple or set that the old one had."""
     if value is old or type(value) in ATOMS:
-        return
+        return True
     if type(value) is type(old) is frozenset:
-        check_value(value - old, place)
-        return
+        return is_value(value - old)
     if type(value) is not tuple or type(old) is not tuple:
-        check_value(value, place)
-        return
+        return is_value(value)
     shared = min(len(value), len(old))
-    if value[:shared] != old[:shared]:
-        for part, old_part in zip(value, old, strict=False):
-            if part is not old_part:
-                _check_new_parts(part, old_part, place)
-    if len(value) > shared:
-        check_value(value[shared:], place)
+    is_same_start = all(map(is_, value, old))
+    return (is_same_start or all(map(_are_new_parts_values, value, old))) and is_value(value[shared:])
 
 
 def _find_choice_name() -> str:

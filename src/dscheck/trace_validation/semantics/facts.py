@@ -10,12 +10,18 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.run import running
-from dscheck.checker.notation.variables import SetVariable, TableVariable, Variable, variables_of
+from dscheck.checker.notation.variables import (
+    DictVariable,
+    SetVariable,
+    TableVariable,
+    Variable,
+    variables_of,
+)
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.common.spelling import suggest
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.execution import Context, Execution, Inspection
-from dscheck.trace_validation.semantics.large_values import LongItems
+from dscheck.trace_validation.semantics.large_values import Entries, LongItems
 from dscheck.trace_validation.semantics.matching import MISSING, abridge, get_item, get_length, matches, quote
 from dscheck.trace_validation.semantics.state import Cell, Cells, decode
 
@@ -24,6 +30,7 @@ if TYPE_CHECKING:
 
 _PATH: Final = re.compile(r"(?:(?P<node>[^.\[\]]++)\.)?(?P<name>\w++)(?:\[(?P<key>.++)(?<=\]))?", re.DOTALL)
 _MAX_CACHED: Final = 10_000
+_MAX_DIGITS: Final = 100
 
 
 class Accessor(NamedTuple):
@@ -37,11 +44,15 @@ class Accessor(NamedTuple):
     """The cells of the variable; empty for a Python property."""
     read: Callable[[Cells], Any]
     read_stored: Callable[[Cells], Any] | None = None
-    """For a whole list or set: returns the cell's value, without the copy that decoding makes."""
+    """For a whole list, set or dict: returns the cell's value, without the copy that decoding makes."""
 
 
 def _read_item(whole: Accessor, logged: str, delta: Cells) -> Any:
     stored = whole.read_stored and whole.read_stored(delta)
+    if type(stored) is Entries:  # most keys are found without decoding the dict
+        is_number = logged.isascii() and logged.isdigit() and len(logged) < _MAX_DIGITS
+        if entry := stored.get(logged) or (is_number and stored.get(int(logged))):
+            return entry[0]
     return get_item(stored if type(stored) is LongItems else whole.read(delta), logged)
 
 
@@ -158,8 +169,9 @@ class Variables:
         return whole._replace(text=text, read=lambda _: MISSING)
 
     def _get_cell(self, owner: Any, variable: Variable, table_key: Any) -> Cell:
-        is_set = isinstance(getattr(variable, "entries", variable), SetVariable)
-        return (self._layout.collection if is_set else self._layout.place)(owner, variable.name, table_key)
+        has_members = isinstance(getattr(variable, "entries", variable), SetVariable | DictVariable)
+        find = self._layout.collection if has_members else self._layout.place
+        return find(owner, variable.name, table_key)
 
     def _access_cell(self, text: str, owner: Any, name: str, cell: Cell) -> Accessor:
         shared = self._context.base.cells

@@ -1,4 +1,4 @@
-"""Long lists and large sets, stored in parts that successive states share.
+"""Long lists, large sets and dicts, stored in parts that successive states share.
 
 Along a log, a variable may grow without a bound. A step that changes one item then copies one part and the
 table of parts, instead of all items. Equal lists that are split differently have different keys. That is
@@ -12,8 +12,9 @@ from functools import cached_property, reduce
 from itertools import chain
 from typing import Any, Final
 
-from dscheck.checker.notation.run import Place
+from dscheck.checker.notation.run import ABSENT, Place
 from dscheck.checker.notation.sequences import Items, MethodCall
+from dscheck.checker.notation.values import key
 
 CHUNK_SIZE: Final = 128
 _ROWS: Final = 43
@@ -174,3 +175,50 @@ def toggle_member(members: frozenset[Place] | LargeMembers, place: Place) -> fro
         return large if len(large) > CHUNK_SIZE else frozenset(large)
     members ^= {place}
     return reduce(LargeMembers.toggle, members, _NO_MEMBERS) if len(members) > CHUNK_SIZE else members
+
+
+class Entries:
+    """The entries of a dict variable by key, in a table of buckets by the hashes of the keys."""
+
+    __slots__ = ("_hash", "_length", "_rows")
+
+    def __init__(self) -> None:
+        self._rows: dict[int, dict[int, dict[Any, Any]]] = {}
+        self._length = self._hash = 0
+
+    def __len__(self) -> int:
+        return self._length
+
+    def items(self) -> Iterator[tuple[Any, Any]]:
+        return (item for row in self._rows.values() for bucket in row.values() for item in bucket.items())
+
+    def get(self, name: Hashable) -> Any:
+        code = hash(name)
+        return self._rows.get(code % _ROWS, {}).get(code % _COLUMNS, {}).get(name, ABSENT)
+
+    def replace(self, name: Hashable, entry: Any) -> Entries:
+        """Return a copy in which a key has this entry, which may be `ABSENT`."""
+        code, old, copy = hash(name), self.get(name), Entries()
+        row = self._rows.get(code % _ROWS, {})
+        bucket = row.get(code % _COLUMNS, {}) | {name: entry}
+        if not entry:
+            del bucket[name]
+        copy._rows = self._rows | {code % _ROWS: row | {code % _COLUMNS: bucket}}
+        copy._length = self._length + bool(entry) - bool(old)
+        copy._hash = self._hash ^ hash((code, old)) ^ hash((code, entry))
+        return copy
+
+    def __eq__(self, other: object) -> bool:
+        if type(other) is not Entries or (self._length, self._hash) != (other._length, other._hash):
+            return False
+        return all(
+            entry is (theirs := other.get(name)) or key(entry) == key(theirs)
+            for number, row in self._rows.items()
+            if row is not other._rows.get(number)
+            for column, bucket in row.items()
+            if bucket is not other._rows.get(number, {}).get(column)
+            for name, entry in bucket.items()
+        )
+
+    def __hash__(self) -> int:
+        return self._hash

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections import deque
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import is_dataclass
 from decimal import Decimal
@@ -11,6 +12,7 @@ from enum import Enum
 from typing import Any, Final
 
 from dscheck._compat.catalogue import list_class_names
+from dscheck.checker.notation.frozen import FrozenMapping
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, key
 from dscheck.common.formatting import shorten
@@ -67,7 +69,7 @@ def matches(actual: Any, logged: Any) -> bool:
 
 def _matches_text(actual: Any, text: str) -> bool:
     """Compare a value that is no string with a text from a trace, a table or logfmt."""
-    if type(actual) is frozenset:
+    if isinstance(actual, frozenset | set):
         return _matches_set_text(actual, text)
     if type(actual) in _NUMBERS and NUMBER.fullmatch(text):
         return bool(actual == (float(text) if type(actual) is float else Decimal(text)))
@@ -79,7 +81,7 @@ def _matches_text(actual: Any, text: str) -> bool:
     return text == format_value(actual)
 
 
-def _matches_set_text(members: frozenset[Any], text: str) -> bool:
+def _matches_set_text(members: Set[Any], text: str) -> bool:
     """Compare a set with its text in a trace, whose order depends on the set's declaration."""
     if not (text.startswith("{") and text.endswith("}")):
         return False
@@ -92,16 +94,18 @@ def _matches_set_text(members: frozenset[Any], text: str) -> bool:
 
 
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
-    """Compare the listed entries of a table, or the listed fields of a record."""
+    """Compare all entries of a dict, the listed entries of a table, or the listed fields of a record."""
+    if isinstance(actual, FrozenMapping) and len({_find_key(actual, name) for name in logged}) != len(actual):
+        return False
     if isinstance(actual, dict):
         return all(matches(get_item(actual, name), value) for name, value in logged.items())
     return (is_dataclass(actual) or hasattr(actual, "_fields")) and find_difference(actual, logged) is None
 
 
 def _matches_items(actual: Any, logged: Sequence[Any] | Set[Any]) -> bool:
-    if not isinstance(actual, list | tuple | frozenset) or len(actual) != len(logged):
+    if not isinstance(actual, list | tuple | deque | frozenset | set) or len(actual) != len(logged):
         return False
-    if isinstance(actual, frozenset) or isinstance(logged, Set):
+    if isinstance(actual, Set) or isinstance(logged, Set):
         return matches_in_any_order(list(actual), list(logged))
     return all(map(matches, actual, logged))
 
@@ -152,14 +156,29 @@ def get_length(value: Any) -> Any:
 
 
 def get_item(container: Any, logged: Any) -> Any:
-    """Return the entry of a table or the item of a sequence, by a key as a log writes it."""
+    """Return the entry of a dict or the item of a sequence, by a key as a log writes it.
+
+    From the path `x[a][b]`, the key is `a][b`.
+    """
+    if isinstance(container, dict) and (name := _find_key(container, logged)) is not MISSING:
+        return container[name]
+    if type(logged) is str and "][" in logged:
+        first, _, rest = logged.partition("][")
+        inner = get_item(container, first)
+        return MISSING if inner is MISSING else get_item(inner, rest)
     if isinstance(container, dict):
-        return next((value for name, value in container.items() if matches(name, logged)), MISSING)
-    if not (isinstance(container, list | tuple | LongItems) and _INDEX.fullmatch(logged)):
+        return MISSING
+    if not (isinstance(container, list | tuple | deque | LongItems) and _INDEX.fullmatch(logged)):
         raise LogError(
-            f"{describe(container)} has no item [{abridge(logged)}]; only tables, lists and tuples have items"
+            f"{describe(container)} has no item [{abridge(logged)}]; only dicts, lists and tuples have items"
         )
     return container[int(logged)] if -len(container) <= int(logged) < len(container) else MISSING
+
+
+def _find_key(container: Mapping[Any, Any], logged: Any) -> Any:
+    if type(logged) is str and logged in container:
+        return logged
+    return next((name for name in container if matches(name, logged)), MISSING)
 
 
 def describe_record(record: Any) -> str:

@@ -1,7 +1,8 @@
 """States as differences from a shared base, so that a step costs only what it touches.
 
 A state maps cells to values. A cell is the `Place` of a variable, the `Collection` of a set (whose value is
-the frozenset of its members' places), or a part of the network. A cell that is not stored holds 0.
+the frozenset of its members' places) or of a dict (with `Entries`), or a part of the network. A cell that is
+not stored holds 0.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import key
@@ -109,7 +111,9 @@ def is_variable(cell: Cell) -> bool:
 
 
 def decode(cell: Cell, value: Any) -> Any:
-    """Return the value of a variable's cell as a plain value, a frozenset or a list."""
+    """Return the value of a variable's cell as a plain value, a frozenset, a list or a frozen dict."""
+    if isinstance(cell, Collection) and cell.empty is not None:
+        return join_entries(cell, value.items())
     if isinstance(cell, Collection):
         return frozenset(place.key for place in value)
     return list(value.items) if isinstance(value, Items) else value

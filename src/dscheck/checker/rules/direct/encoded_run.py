@@ -11,11 +11,12 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import Rules, SlotCodec
+from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.introspection import Ranked, inspect_type
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.run import Place
+from dscheck.checker.notation.run import ABSENT, Place
 from dscheck.checker.notation.sequences import Items
-from dscheck.checker.notation.values import check_value, is_valid_class, key
+from dscheck.checker.notation.values import is_valid_class, key
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.plain.run import PlainRun
 from dscheck.checker.rules.runs.step_run import detach
@@ -76,15 +77,15 @@ class EncodedState:
         """Undo the writes of a run to this model's places."""
         for place in self._plain.written:
             if place.owner.layout is self._encoding.layout:
-                slots = self._encoding.slots  # only a member of a set may have no slot yet
+                slots = self._encoding.slots  # only a member of a set or dict may have no slot yet
                 self._plain.loader(place)(slots.has(place) and slots.value(place, self.numbers))
 
     def _allocate_members(self) -> None:
-        """Allocate the slots of new members of sets, in the order of a tracked run."""
+        """Allocate the slots of new members of sets and dicts, in the order of a tracked run."""
         run = TrackedRun(self._encoding, observe_state(self.numbers))
         for place in self._plain.written:
             if place.within is not None and place.owner.layout is self._encoding.layout:
-                run.put(place.within, place.key, True)
+                run.write(place, True if place.within.empty is None else ABSENT)
         run.effects()
         self.add_new_slots()
 
@@ -97,7 +98,10 @@ class EncodedState:
         item_keys: tuple[Hashable, ...] | None,
     ) -> int:
         if not is_valid:
-            check_value(value, slot.place)
+            copied: list[Any] = []
+            value = to_value(value, slot.place, copied)
+            if copied and not {*map(id, copied)}.isdisjoint(map(id, self._plain.restored)):
+                raise Unsupported
         self._grown.add(slot)
         if is_sequence:
             value = Items(value)
@@ -156,6 +160,8 @@ class EncodedRun(PlainRun):
     def read(self, place: Place) -> Any:
         home = self.state.homes.get(place)
         if home is None:
+            if place.within in self.state.dicts:
+                return super().read(place)
             return self._encoding.slots.value(place, self.encoded.numbers)
         container, name = home
         return container[name]
@@ -166,10 +172,12 @@ class EncodedRun(PlainRun):
             raise Unsupported
         backward, forward = step
         self.load(backward)
+        bindings = self.state.swap_bindings(None)
         try:
             result = function()
             return result if isinstance(result, Node) else detach(result)
         finally:
+            self.state.swap_bindings(bindings)
             self.load(forward)
             self.step = step
 

@@ -239,7 +239,7 @@ class Executor:
         run = self._run
         if run.arities or run.sent or run.recorded:
             raise Unsupported
-        self._state.finish()
+        self._state.finish(read_only=self._system.model.layout)
 
     def _discard(self) -> None:
         """Undo everything that a run has done."""

@@ -11,7 +11,7 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
-from dscheck.checker.notation.introspection import Ranked, inspect_type
+from dscheck.checker.notation.introspection import FrozenContainer, Ranked, inspect_type
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
@@ -76,6 +76,8 @@ class Transposition:
             return tuple(map(self.map_value, value))
         if cls is frozenset:
             return frozenset(map(self.map_value, value))
+        if isinstance(value, FrozenContainer):
+            return value._create(self.map_value(value._content()))
         if isinstance(value, Queue):
             return value.map(self.map_value)
         if isinstance(value, tuple) and hasattr(value, "_make"):
@@ -126,11 +128,9 @@ class Transposition:
         try:
             if within is None:
                 return layout.place(owner, place.name, element)
-            image = layout.member_place(within, element)
+            return layout.member_place(within, element)
         except (ModelError, KeyError) as error:
             raise NotPermutable(f"{place} has no counterpart") from error
-        self._encoding.slots.declare(image, False, within)
-        return image
 
     def _owner(self, target: Place | Collection) -> Any:
         return self._images.get(target.owner, target.owner)

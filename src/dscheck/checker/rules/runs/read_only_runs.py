@@ -55,7 +55,7 @@ class RefinementRun(Run):
 
     def _readable_side(self, place: Place) -> TrackedRun:
         side = self._side(place)
-        if side is self.abstract and place not in side.touched():
+        if side is self.abstract and place.within is None and place not in side.touched():
             raise ModelError(
                 f"{self.concrete.property} reads {place} of the abstract model without having assigned it; "
                 "compute the value from the variables of self"
@@ -67,6 +67,9 @@ class RefinementRun(Run):
 
     def write(self, place: Place, value: Hashable) -> None:
         self._side(place).write(place, value)
+
+    def write_default(self, place: Place, value: Hashable) -> None:
+        self._side(place).write_default(place, value)
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         return self._readable_side(place).view(place, name, function)

@@ -80,10 +80,10 @@ class SlotRun(Run):
     # -- collections
 
     def contains(self, collection: Collection, element: Hashable) -> bool:
-        return bool(self.read(self._member(collection, element)))
+        return bool(self.read(self._layout.member_place(collection, element)))
 
     def put(self, collection: Collection, element: Hashable, member: bool) -> None:
-        self.write(self._member(collection, element), member)
+        self.write(self._layout.member_place(collection, element), member)
 
     def size(self, collection: Collection) -> int:
         """Return the size, by one observation plus one for each element that this run has changed."""
@@ -180,11 +180,6 @@ class SlotRun(Run):
         if not self._written and not self._pending:
             return []
         return self._slots.sort(place for place in self.touched() if collection in self._slots.within(place))
-
-    def _member(self, collection: Collection, element: Hashable) -> Place:
-        place = self._layout.member_place(collection, element)
-        self._slots.declare(place, False, collection)
-        return place
 
 
 def _apply_changes(places: list[Place], changes: dict[Place, bool]) -> list[Place]:

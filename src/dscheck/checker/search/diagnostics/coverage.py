@@ -138,7 +138,11 @@ def _format_values(system: System, slot_values: list[list[int]]) -> dict[str, tu
             else [0]
         )
         values = [slots.decode(place, number) for number in numbers]
-        formatted[str(place)] = tuple(map(format_value, sorted(values, key=order)))
+        if place.within is not None and place.within.empty is not None:
+            texts = (format_value(entry[0]) if entry else "absent" for entry in sorted(values, key=order))
+            formatted[str(place)] = tuple(dict.fromkeys(texts))
+        else:
+            formatted[str(place)] = tuple(map(format_value, sorted(values, key=order)))
     return formatted
 
 

@@ -137,16 +137,24 @@ def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -
         annotation = part = find_annotation(cls, name, model)
         if isinstance(getattr(cls, name, None), TableVariable):
             part = find_entry_type(part)
-        is_set = own[0].place.within is not None
-        if (test := types.build_test(find_item_type(part) if is_set else part)) is None:
-            continue
+        collection = own[0].place.within
+        key_test = types.build_test(find_item_type(part)) if collection else None
+        is_dict = collection is not None and collection.empty is not None
+        test = (
+            None
+            if collection and not is_dict
+            else types.build_test(find_entry_type(part) if is_dict else part)
+        )
         subject = Subject(name, format_annotation(annotation))
-        for slot in own:
-            for number, value in enumerate(slot.values):
-                if is_set and value and not test(slot.place.key):
-                    yield _Misfit(subject, slot.number, number, str(slot.place))
-                elif not is_set and not test(value):
-                    yield _Misfit(subject, slot.number, number, f"{slot.place} = {format_value(value)}")
+        for slot in own if test or key_test else ():
+            for number, stored in enumerate(slot.values):
+                if collection and not stored:
+                    continue
+                value = stored[0] if is_dict else stored
+                if (key_test and not key_test(slot.place.key)) or (test and not test(value)):
+                    is_member = collection and not is_dict
+                    text = str(slot.place) if is_member else f"{slot.place} = {format_value(value)}"
+                    yield _Misfit(subject, slot.number, number, text)
 
 
 def _find_excluded_fields(message: Message, types: FiniteTypes, model: type) -> Iterator[Subject]:

@@ -1,0 +1,182 @@
+"""Tracked dicts: dict variables whose keys come and go.
+
+An operation on one key observes that key alone, and `len` observes one number. Every other method observes
+all entries, and is then the method of a built-in dict.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, MutableMapping
+from copy import deepcopy
+from typing import Any, Self
+
+from dscheck.checker.notation.entries import MISSING, EntryBuffer
+from dscheck.checker.notation.frozen import find_builtin_class, get_factory, to_mutable
+from dscheck.checker.notation.held_objects import BorrowedContainer
+from dscheck.checker.notation.run import Collection, current_run, require_run
+from dscheck.checker.notation.values import NotAValue, format_value, key
+from dscheck.common.errors import ModelError
+
+
+class BorrowedDict(BorrowedContainer):
+    """A built-in dict that the method assigned to a variable. Reads return it unwrapped."""
+
+    @property
+    def builtin(self) -> Self:
+        """This object, since it has no tracked wrapper."""
+        return self
+
+    def to_builtin(self) -> Any:
+        return self.container
+
+
+def _operator(name: str) -> Any:
+    """Make a method that forwards to the special method `name` of the built-in dict, if that has one."""
+
+    def forward(self: TrackedDict, *others: Any) -> Any:
+        if not hasattr(self._empty, name):
+            return NotImplemented
+        whole = self.to_builtin()
+        result = getattr(whole, name)(*(o.to_builtin() if isinstance(o, TrackedDict) else o for o in others))
+        return self if result is whole else result
+
+    return forward
+
+
+@MutableMapping.register
+class TrackedDict(NotAValue):
+    """The dict in a variable. The current run has its entries."""
+
+    _invalid_reason = "a dict variable, whose entries differ from state to state; write dict(...) around it"
+    builtin = None
+
+    def __init__(self, collection: Collection) -> None:
+        assert collection.empty is not None
+        self._collection, self._empty = collection, collection.empty
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self._empty._builtin_class
+
+    @property
+    def _entries(self) -> EntryBuffer:
+        return open_buffer(self._collection)
+
+    def to_builtin(self) -> dict[Any, Any]:
+        """Return the built-in dict that holds the entries from now on; this observes all of them."""
+        return self._entries.read_all()
+
+    def replaced_by(self, value: Any) -> TrackedDict | BorrowedDict:
+        """Return the object that the variable holds after `value` is assigned to it."""
+        cls, factory = self._empty._builtin_class, get_factory(self._empty)
+        is_table = isinstance(value, NotAValue) and not isinstance(value, TrackedDict)
+        if is_table or find_builtin_class(value) is not cls or key(get_factory(value)) != key(factory):
+            name, arguments = cls.__name__, "..." if factory is None else f"{factory.__name__}, ..."
+            raise ModelError(
+                f"{self._collection} is declared as {name}({arguments}), and keeps that class, which "
+                f"{format_value(value)} does not have; write {name}({arguments}) around it"
+            )
+        if isinstance(value, TrackedDict):
+            return value
+        borrowed = BorrowedDict(value := to_mutable(value))
+        for name, entry in value.items():
+            value[name] = to_mutable(entry)
+        return borrowed
+
+    # -- methods that observe one key, or the size
+
+    def __contains__(self, name: Hashable) -> bool:
+        return self._entries.has(name)
+
+    def __len__(self) -> int:
+        return self._entries.count()
+
+    def __getitem__(self, name: Hashable) -> Any:
+        if (value := self._entries.find(name)) is MISSING:
+            scratch = self._empty.make_empty()
+            value = scratch[name]  # a `dict` raises KeyError, and a `defaultdict` inserts the key
+            if scratch:
+                self[name] = value
+        return value
+
+    def get(self, name: Hashable, default: Any = None, /) -> Any:
+        value = self._entries.find(name)
+        return default if value is MISSING else value
+
+    def __setitem__(self, name: Hashable, value: Any) -> None:
+        self._entries.put(name, to_mutable(value))
+
+    def __delitem__(self, name: Hashable) -> None:
+        if name in self:
+            self._entries.remove(name)
+        else:
+            del self._empty.make_empty()[name]  # it raises KeyError, unless it is a `Counter`
+
+    def setdefault(self, name: Hashable, default: Any = None) -> Any:
+        if self._entries.find(name) is MISSING:
+            self[name] = default
+        return self[name]
+
+    def pop(self, name: Hashable, default: Any = MISSING) -> Any:
+        if (value := self._entries.find(name)) is not MISSING:
+            self._entries.remove(name)
+            return value
+        if default is MISSING:
+            raise KeyError(name)
+        return default
+
+    def update(self, *others: Any, **named: Any) -> None:
+        if isinstance(self, Counter):  # it adds to the counts
+            self.to_builtin().update(*others, **named)
+        else:
+            for name, value in dict(*others, **named).items():
+                self[name] = value
+
+    def __ior__(self, other: Any) -> Self:  # type: ignore[misc]
+        if isinstance(self, Counter):
+            return _operator("__ior__")(self, other)  # type: ignore[no-any-return]
+        self.update(other)
+        return self
+
+    # -- methods that observe all entries
+
+    def __getattr__(self, name: str) -> Any:
+        if name == "default_factory":
+            return getattr(self._empty, name)
+        if name.startswith("_") or not hasattr(self._empty._builtin_class, name):
+            raise AttributeError(f"'{self.__class__.__name__}' object has no attribute '{name}'")
+        return lambda *arguments, **named: getattr(self.to_builtin(), name)(*arguments, **named)
+
+    __iter__, __reversed__, __or__, __ror__ = map(
+        _operator, ("__iter__", "__reversed__", "__or__", "__ror__")
+    )
+    __eq__, __lt__, __le__ = map(_operator, ("__eq__", "__lt__", "__le__"))
+    __ne__, __gt__, __ge__ = map(_operator, ("__ne__", "__gt__", "__ge__"))
+    __add__, __sub__, __and__ = map(_operator, ("__add__", "__sub__", "__and__"))
+    __iadd__, __isub__, __iand__ = map(_operator, ("__iadd__", "__isub__", "__iand__"))
+    __hash__ = None  # type: ignore[assignment]
+
+    def __pos__(self) -> Any:
+        return +self.to_builtin()  # type: ignore[operator]
+
+    def __neg__(self) -> Any:
+        return -self.to_builtin()  # type: ignore[operator]
+
+    def __copy__(self) -> dict[Any, Any]:
+        return self.to_builtin().copy()
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> dict[Any, Any]:
+        return deepcopy(self.to_builtin(), memo)
+
+    def __repr__(self) -> str:
+        return f"<dict {self._collection}>" if current_run() is None else repr(self.to_builtin())
+
+
+def open_buffer(collection: Collection) -> EntryBuffer:
+    """Return the current run's buffer for a dict variable."""
+    run = require_run(collection)
+    buffers = run.bindings.buffers
+    if (buffer := buffers.get(collection)) is None:
+        buffer = buffers[collection] = EntryBuffer(run, collection)
+    return buffer

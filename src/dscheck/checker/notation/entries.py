@@ -1,0 +1,162 @@
+"""The entries of a dict variable during one run.
+
+Each key has its own place, which holds `ABSENT` or a tuple of the frozen value, and in an `OrderedDict` its
+position. A run reads an entry at its first use, and gets an ordinary mutable copy of a container. Changes
+stay in a buffer, and are written when the method has returned.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from typing import Any, Final
+
+from dscheck.checker.notation.copies import restore_nodes
+from dscheck.checker.notation.frozen import FrozenMapping, freeze, thaw
+from dscheck.checker.notation.run import ABSENT, Collection, Place, Run
+from dscheck.checker.notation.values import check_value, key
+
+Entry = Any
+"""The value of a key's place."""
+
+MISSING: Final = object()
+
+
+def list_entries(frozen: FrozenMapping) -> dict[Any, Entry]:
+    """Return the entry of each key of a dict."""
+    if isinstance(frozen, OrderedDict):
+        return {name: (value, position) for position, (name, value) in enumerate(frozen.items())}
+    return {name: (value,) for name, value in frozen.items()}
+
+
+def join_entries(collection: Collection, entries: Iterable[tuple[Any, Entry]]) -> FrozenMapping:
+    """Return the dict that has these keys and entries."""
+    assert collection.empty is not None
+    return collection.empty.with_items(_list_items(collection, entries))
+
+
+def _list_items(collection: Collection, entries: Iterable[tuple[Any, Entry]]) -> Iterator[tuple[Any, Any]]:
+    if isinstance(collection.empty, OrderedDict):
+        entries = sorted(entries, key=lambda pair: pair[1][1])
+    return ((name, entry[0]) for name, entry in entries)
+
+
+class EntryBuffer:
+    """What one run has read of a dict variable, and its changes to it."""
+
+    def __init__(self, run: Run, collection: Collection) -> None:
+        assert collection.empty is not None
+        self._run, self._collection, self._empty = run, collection, collection.empty
+        self._is_ordered = isinstance(collection.empty, OrderedDict)
+        self._stored: dict[Any, Entry] = {}
+        """The entries that it has read from the state."""
+        self._used: dict[Any, Any] = {}
+        """The current values of the keys that it has read or assigned."""
+        self._removed: dict[Any, None] = {}
+        """The keys that it has removed, also those that it has added again."""
+        self._whole: dict[Any, Any] | None = None
+        """After the first use of all entries, the dict. It replaces `_used` and `_removed`."""
+
+    def has(self, name: Hashable) -> bool:
+        if self._whole is not None:
+            return name in self._whole
+        return name in self._used or (name not in self._removed and self._had(name))
+
+    def find(self, name: Hashable) -> Any:
+        """Return the value of a key, or `MISSING`."""
+        if self._whole is not None:
+            return self._whole.get(name, MISSING)
+        if name not in self._used and name not in self._removed and (entry := self._read(name)):
+            self._used[name] = thaw(entry[0])
+        return self._used.get(name, MISSING)
+
+    def put(self, name: Hashable, value: Any) -> None:
+        """Assign a key, without observing it."""
+        entries = self.read_all() if self._is_ordered or self._whole is not None else self._used
+        entries[name] = value
+
+    def remove(self, name: Hashable) -> None:
+        """Remove a key that is present."""
+        if self._is_ordered or self._whole is not None:
+            del self.read_all()[name]
+        else:
+            self._used.pop(name, None)
+            self._removed[name] = None
+
+    def count(self) -> int:
+        if self._whole is not None:
+            return len(self._whole)
+        size = self._run.size(self._collection)
+        return size + sum((name in self._used) - self._had(name) for name in self._removed | self._used)
+
+    def read_all(self) -> dict[Any, Any]:
+        """Return the variable as a built-in dict. The keys that this run has added come last."""
+        if self._whole is None:
+            stored = [(name, self._read(name)) for name in self._run.members(self._collection)]
+            whole = self._empty.make_empty()
+            for name, value in _list_items(self._collection, stored):
+                if name not in self._removed:
+                    whole[name] = self._used[name] if name in self._used else thaw(value)
+            for name, value in self._used.items():
+                whole[name] = value
+            self._whole = whole
+        return self._whole
+
+    def prepare_write(self, assigned: dict[Any, Any] | None) -> Callable[[], None]:
+        """Return a function that writes the changes, or else the entries of a dict that was assigned."""
+        if assigned is not None:
+            removed = [name for name in self._run.members(self._collection) if name not in assigned]
+        elif self._whole is not None:
+            removed = [name for name, entry in self._stored.items() if entry and name not in self._whole]
+        else:
+            removed = [name for name in self._removed if name not in self._used]
+        whole = self._whole if assigned is None else assigned
+        changes: dict[Place, Entry] = {self._find_place(name): ABSENT for name in removed}
+        for position, (name, value) in enumerate((self._used if whole is None else whole).items()):
+            stored = self._stored.get(name)
+            suffix: tuple[int, ...] = ()
+            if self._is_ordered:
+                suffix = self._stored[name][1:] if whole is None else (position,)
+            if stored and stored[0] is value and stored[1:] == suffix and assigned is None:
+                continue
+            check_value(name := restore_nodes(name, self._collection), f"a key of {self._collection}")
+            place = self._find_place(name)
+            entry = (self._freeze(place, value), *suffix)
+            if assigned is not None or not stored or key(entry) != key(stored):
+                changes[place] = entry
+        return lambda: self._write(changes)
+
+    def _freeze(self, place: Place, value: Any) -> Any:
+        found: list[Any] = []
+        frozen = restore_nodes(freeze(value, place, found), place)
+        for container in found:
+            self._run.bindings.claim(place, container)
+        return frozen
+
+    def _write(self, changes: dict[Place, Entry]) -> None:
+        for place, entry in changes.items():
+            if entry and self._is_default(place, entry):
+                self._run.write_default(place, entry)
+            else:
+                self._run.write(place, entry)
+
+    def _is_default(self, place: Place, entry: Entry) -> bool:
+        """Return whether reading a `defaultdict` may have inserted this entry."""
+        if getattr(self._empty, "default_factory", None) is None or self._stored.get(place.key):
+            return False
+        return key(entry[0]) == key(self._empty[place.key])
+
+    def _had(self, name: Hashable) -> bool:
+        """Return whether the state has a key, without observing its value."""
+        if name in self._stored:
+            return bool(self._stored[name])
+        return bool(self._run.view(self._find_place(name), "present", bool))
+
+    def _read(self, name: Hashable) -> Entry:
+        if name not in self._stored:
+            self._stored[name] = self._run.read(self._find_place(name))
+        return self._stored[name]
+
+    def _find_place(self, name: Hashable) -> Place:
+        place: Place = self._collection.owner.layout.member_place(self._collection, restore_nodes(name))
+        return place

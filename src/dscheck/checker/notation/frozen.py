@@ -1,0 +1,280 @@
+"""Frozen containers: the form in which a state holds a dict, and the lists, sets and dicts inside it.
+
+Each is a read-only, hashable subclass of the built-in class, so it reads and compares like the original. As
+for Python's `==`, the order of insertion matters only in an `OrderedDict`. Any other dict is stored sorted.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import suppress
+from typing import Any, ClassVar, Final, NoReturn
+
+from dscheck.checker.notation.introspection import FrozenContainer, rebuild
+from dscheck.checker.notation.values import (
+    MAX_DEPTH,
+    CachedKey,
+    NotAValue,
+    check_value,
+    format_value,
+    in_order,
+    is_value,
+)
+from dscheck.common.errors import ModelError
+
+DICT_CLASSES: Final = (dict, defaultdict, Counter, OrderedDict)
+_ATOMS: Final = frozenset((type(None), bool, int, str, bytes))
+_MUTATING_METHODS: Final = (
+    *("__setitem__", "__delitem__", "__ior__", "__iand__", "__isub__", "__ixor__", "__iadd__", "__imul__"),
+    *("clear", "pop", "popitem", "setdefault", "update", "subtract", "move_to_end"),
+    *("append", "appendleft", "extend", "extendleft", "insert", "popleft", "remove"),
+    *("reverse", "rotate", "sort", "add", "discard"),
+    *("difference_update", "intersection_update", "symmetric_difference_update"),
+)
+
+
+class SortedSet(set[Any]):
+    """A set inside a dict. It iterates in canonical order, because a set's own differs between processes."""
+
+    _builtin_class: ClassVar[type] = set
+
+    def __iter__(self) -> Iterator[Any]:
+        members = super().__iter__()
+        for member in in_order({*self}):
+            next(members)  # it raises if the set has changed its size
+            yield member
+        next(members, None)
+
+    def pop(self) -> Any:
+        if not self:
+            return super().pop()
+        self.remove(first := next(iter(self)))
+        return first
+
+    def __repr__(self) -> str:
+        return format_value({*self}) if self else "set()"
+
+
+class Frozen(FrozenContainer, CachedKey):
+    """The first base class of the frozen containers. `freeze` creates them."""
+
+    def __init_subclass__(cls) -> None:
+        for name in _MUTATING_METHODS:
+            if hasattr(cls, name):
+                setattr(cls, name, Frozen._reject_change)
+
+    def __new__(cls, *arguments: Any, **keywords: Any) -> Any:
+        """Return a mutable container: built-in methods such as `copy` and `|` call the class of `self`."""
+        return cls._builtin_class(*arguments, **keywords)
+
+    def _thaw(self) -> Any:
+        raise NotImplementedError
+
+    def _reject_change(self, *_: object, **__: object) -> NoReturn:
+        raise ModelError(
+            f"{format_value(self)} is read-only, because it is part of a value, such as a record, a message "
+            "or an item of a list; change a copy from deepcopy(...) and store that, or declare a dict "
+            "variable, `x: dict[K, V] = var({})`"
+        )
+
+    def __copy__(self) -> Any:
+        return self.copy()  # type: ignore[attr-defined]
+
+    def __deepcopy__(self, _: object) -> Any:
+        return self._thaw()
+
+    def __reduce_ex__(self, _: object) -> tuple[Any, ...]:
+        return self._create, (self._content(),)
+
+    def __repr__(self) -> str:
+        return format_value(self)
+
+
+class FrozenMapping(Frozen, dict[Any, Any]):
+    """The four classes of dicts. The content is the `default_factory` or None, and the items."""
+
+    @classmethod
+    def _create(cls, content: tuple[Any, Iterable[tuple[Any, Any]]]) -> FrozenMapping:
+        factory, items = content
+        builtin_class: Any = cls._builtin_class
+        frozen: FrozenMapping = builtin_class.__new__(cls)
+        entries = dict(items)
+        for name in entries if builtin_class is OrderedDict else sort_keys(entries):
+            builtin_class.__setitem__(frozen, name, entries[name])
+        if factory is not None:
+            builtin_class.default_factory.__set__(frozen, factory)
+        return frozen
+
+    def _content(self) -> Hashable:
+        return get_factory(self), tuple(self.items())
+
+    def with_items(self, items: Iterable[tuple[Any, Any]]) -> FrozenMapping:
+        """Return a dict of the same class with other items, which must be values."""
+        return self._create((get_factory(self), items))
+
+    def make_empty(self) -> dict[Any, Any]:
+        """Return an empty, mutable dict of the same class."""
+        factory = get_factory(self)
+        return self._builtin_class() if factory is None else defaultdict(factory)
+
+    def _thaw(self) -> dict[Any, Any]:
+        thawed = self.make_empty()
+        for name, entry in self.items():
+            thawed[name] = thaw(entry)
+        return thawed
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(frozenset(self.items()))
+
+
+class FrozenDict(FrozenMapping):
+    _builtin_class = dict
+
+
+class FrozenDefaultDict(FrozenMapping, defaultdict[Any, Any]):  # type: ignore[misc]
+    _builtin_class = defaultdict
+
+    def __missing__(self, name: Any) -> Any:
+        """Return the default, without inserting it."""
+        return freeze(self.make_empty()[name], "the default of a defaultdict")
+
+
+class FrozenCounter(FrozenMapping, Counter[Any]):  # type: ignore[misc]
+    _builtin_class = Counter
+
+
+class FrozenOrderedDict(FrozenMapping, OrderedDict[Any, Any]):  # type: ignore[misc]
+    _builtin_class = OrderedDict
+
+
+class FrozenList(Frozen, list[Any]):
+    _builtin_class = list
+
+    @classmethod
+    def _create(cls, content: Iterable[Any]) -> FrozenList:
+        list.extend(frozen := list.__new__(cls), content)
+        return frozen
+
+    def _content(self) -> Hashable:
+        return tuple(self)
+
+    def _thaw(self) -> list[Any]:
+        return list(map(thaw, self))
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(tuple(self))
+
+
+class FrozenDeque(Frozen, deque[Any]):
+    """The content is the `maxlen` and the items."""
+
+    _builtin_class = deque
+
+    @classmethod
+    def _create(cls, content: tuple[int | None, Iterable[Any]]) -> FrozenDeque:
+        maxlen, items = content
+        deque.__init__(frozen := deque.__new__(cls), items, maxlen)
+        return frozen
+
+    def _content(self) -> Hashable:
+        return self.maxlen, tuple(self)
+
+    def _thaw(self) -> deque[Any]:
+        return deque(map(thaw, self), self.maxlen)
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(tuple(self))
+
+
+class FrozenSet(Frozen, SortedSet):
+    """Unlike a `frozenset`, it becomes a `set` when it is thawed."""
+
+    _builtin_class = set
+
+    @classmethod
+    def _create(cls, content: Iterable[Any]) -> FrozenSet:
+        set.update(frozen := set.__new__(cls), content)
+        return frozen
+
+    def _content(self) -> Hashable:
+        return frozenset(self)
+
+    def _thaw(self) -> SortedSet:
+        return SortedSet(self)
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(frozenset(self))
+
+
+_FROZEN_CLASSES: Final[dict[type, type[Frozen]]] = {
+    cls._builtin_class: cls for cls in (*FrozenMapping.__subclasses__(), FrozenList, FrozenDeque, FrozenSet)
+}
+
+
+def sort_keys(keys: Iterable[Any]) -> list[Any]:
+    return in_order(set(keys))
+
+
+def get_factory(mapping: object) -> Callable[[], Any] | None:
+    """Return the `default_factory` of a `defaultdict`; None for any other object."""
+    return mapping.default_factory if isinstance(mapping, defaultdict) else None
+
+
+def find_builtin_class(value: object) -> type | None:
+    """Return the class of built-in containers that an object is or imitates; None for other objects."""
+    cls = getattr(value.__class__, "_builtin_class", value.__class__)
+    return cls if cls in _FROZEN_CLASSES else None
+
+
+def freeze(value: Any, context: object, found: list[Any] | None = None, depth: int = MAX_DEPTH) -> Any:
+    """Return a frozen copy of a container, or what `to_value` returns for any other object.
+
+    The mutable containers that it copies are appended to `found`.
+    """
+    if type(value) in _ATOMS or isinstance(value, Frozen):
+        return value
+    cls = find_builtin_class(value)
+    if cls is None:
+        return to_value(value, context, found, depth)
+    if depth <= 0:
+        raise ModelError(f"{context}: a container contains itself, or is nested over {MAX_DEPTH} levels deep")
+    if found is not None:
+        found.append(value)
+    content: Any
+    if cls is set:
+        check_value(content := frozenset(value), context)
+    elif issubclass(cls, dict):
+        check_value((factory := get_factory(value), *value), context)
+        content = factory, [(name, freeze(part, context, found, depth - 1)) for name, part in value.items()]
+    else:
+        items = [freeze(item, context, found, depth - 1) for item in value]
+        content = items if cls is list else (getattr(value, "maxlen", None), items)
+    return _FROZEN_CLASSES[cls]._create(content)
+
+
+def to_value(value: Any, context: object, found: list[Any] | None = None, depth: int = MAX_DEPTH) -> Any:
+    """Return a value with frozen copies of the dicts in it. Raise ModelError if that is not a valid value."""
+    if is_value(value):
+        return value
+
+    def freeze_dict(part: Any) -> Any:
+        is_dict = find_builtin_class(part) in DICT_CLASSES and not isinstance(part, NotAValue)
+        return freeze(part, context, found, depth - 1) if is_dict else part
+
+    with suppress(RecursionError):  # `check_value` reports the depth
+        value = rebuild(value, freeze_dict)
+    check_value(value, context)
+    return value
+
+
+def thaw(value: Any) -> Any:
+    """Return a mutable copy of a frozen container, and any other value as it is."""
+    return value._thaw() if isinstance(value, Frozen) else value
+
+
+def to_mutable(value: Any) -> Any:
+    """Return a mutable copy of a frozen container or a read-only constant, and any other object as it is."""
+    cls = type(value)
+    is_read_only = cls is not SortedSet and hasattr(cls, "_builtin_class")
+    return thaw(freeze(value, "a constant")) if is_read_only else value
