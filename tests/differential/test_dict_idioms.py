@@ -170,4 +170,4 @@ def test_dicts_match_python(program):
     states, end = run_in_python(steps)
     for kind in ("off", "on", "follow"):
         outcome = run_model(kind, build_model(steps, states), len(steps))
-        assert end in outcome and bool(end) is bool(outcome), kind
+        assert end in outcome if end else not outcome, (kind, outcome)

@@ -125,6 +125,7 @@ def raises_exactly(message: str) -> Iterator[None]:
     assert str(caught.value) == message
 
 
+DICT = "declare a dict whose keys come and go, var({}) or var({...}, fixed_keys=False)"
 MUTABLE = "which can change in place without the checker noticing"
 A_LIST = f"a list, {MUTABLE}; write tuple(...), or declare a list, `x: list[T] = var([])`"
 
@@ -140,11 +141,6 @@ A_LIST = f"a list, {MUTABLE}; write tuple(...), or declare a list, `x: list[T] =
             lambda: setattr(S1, "log", ({1},)),
             f"s1.log: {{1}} is a set, {MUTABLE}; "
             "write frozenset(...), or declare a set, `x: set[T] = var(set())`",
-        ),
-        (
-            lambda: setattr(S1, "log", {1: 2}),
-            f"s1.log: {{1: 2}} is a dict, {MUTABLE}; "
-            "write tuple(d.items()), or declare a table, `x: dict[K, V] = var(each(0))`",
         ),
         (
             lambda: S1.next.__setitem__(S2, ANYTHING.votes),
@@ -383,11 +379,12 @@ def test_rejects_changes_to_constants_after_setup(misuse: Callable[[], object], 
     [
         (
             lambda: ANYTHING.next["s2"],
-            "s1.next['s2']: there is no such entry; the keys are s1, s2, s3",
+            f"s1.next['s2']: there is no such entry; the keys are s1, s2, s3; use one of these, or {DICT}",
         ),
         (
             lambda: S1.next.__delitem__(S2),
-            "s1.next: the keys of a table cannot be deleted; reset the entry instead, as in next[s2] = None",
+            "s1.next: the keys of a table cannot be deleted; reset the entry instead, as in next[s2] = None, "
+            f"or {DICT}",
         ),
         (
             lambda: setattr(S1, "next", {S1: 1}),

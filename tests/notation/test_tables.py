@@ -127,7 +127,7 @@ def test_setup_can_iterate_over_the_keys() -> None:
 
 @pytest.mark.parametrize(
     "nested",
-    [lambda: each(each(0)), lambda: each({1: 2}), lambda: var({1: {2: 3}}), lambda: var({1: each(0)})],
+    [lambda: each(each(0)), lambda: var({1: each(0)})],
 )
 def test_rejects_nested_tables(nested: Callable[[], object]) -> None:
     with pytest.raises(ModelError, match=r"cannot hold tables; write `x: dict\[tuple\[K, L\], V\]"):
@@ -251,11 +251,6 @@ def test_dict_literal_must_cover_the_annotated_keys() -> None:
         ModelError, match=r"sizes: the annotation gives the keys False, True; write an initial"
     ):
         Incomplete()
-
-
-def test_rejects_entries_of_mixed_kinds() -> None:
-    with pytest.raises(ModelError, match="the entries of a table must be all sets, all lists"):
-        var({"a": set(), "b": 0})
 
 
 def test_table_of_containers_can_be_assigned() -> None:

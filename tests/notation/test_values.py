@@ -221,8 +221,7 @@ class Unhashable:
         ([1], f"[1] is a list, {MUTABLE}; write tuple(...), or declare a list, `x: list[T] = var([])`"),
         (
             {1: 2},
-            f"{{1: 2}} is a dict, {MUTABLE}; "
-            "write tuple(d.items()), or declare a table, `x: dict[K, V] = var(each(0))`",
+            f"{{1: 2}} is a dict, {MUTABLE}; write tuple(d.items())",
         ),
         (
             {1},

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any, Final
 
 from dscheck.checker.notation.copies import restore_nodes
@@ -20,6 +22,25 @@ Entry = Any
 """The value of a key's place."""
 
 MISSING: Final = object()
+_is_reversed: ContextVar[bool] = ContextVar("the keys of dicts are in reverse", default=False)
+
+
+@contextmanager
+def reversed_dicts() -> Iterator[None]:
+    """Let the runs in this block find the keys in reverse order, to test whether that matters."""
+    token = _is_reversed.set(True)
+    try:
+        yield
+    finally:
+        _is_reversed.reset(token)
+
+
+def describe_order_dependence(method: str, dicts: Iterable[str]) -> str:
+    return (
+        f"{method} depends on the order of the keys in {' or '.join(sorted(dicts))}, which are sorted at the "
+        "start of each step; use an OrderedDict for the order of insertion, choose(...) for any order, or "
+        "sorted(...) if that is the order that you mean"
+    )
 
 
 def list_entries(frozen: FrozenMapping) -> dict[Any, Entry]:
@@ -67,7 +88,7 @@ class EntryBuffer:
         if self._whole is not None:
             return self._whole.get(name, MISSING)
         if name not in self._used and name not in self._removed and (entry := self._read(name)):
-            self._used[name] = thaw(entry[0])
+            self._used[name] = self._thaw(entry[0])
         return self._used.get(name, MISSING)
 
     def put(self, name: Hashable, value: Any) -> None:
@@ -93,10 +114,12 @@ class EntryBuffer:
         """Return the variable as a built-in dict. The keys that this run has added come last."""
         if self._whole is None:
             stored = [(name, self._read(name)) for name in self._run.members(self._collection)]
+            if len(stored) > 1 and not self._is_ordered and self._note_order():
+                stored.reverse()
             whole = self._empty.make_empty()
             for name, value in _list_items(self._collection, stored):
                 if name not in self._removed:
-                    whole[name] = self._used[name] if name in self._used else thaw(value)
+                    whole[name] = self._used[name] if name in self._used else self._thaw(value)
             for name, value in self._used.items():
                 whole[name] = value
             self._whole = whole
@@ -125,6 +148,14 @@ class EntryBuffer:
             if assigned is not None or not stored or key(entry) != key(stored):
                 changes[place] = entry
         return lambda: self._write(changes)
+
+    def _thaw(self, value: Any) -> Any:
+        return thaw(value, self._note_order)
+
+    def _note_order(self) -> bool:
+        """Note that the run gets several keys in sorted order, and return whether to reverse them."""
+        self._run.sorted_dicts |= {self._collection.name}
+        return _is_reversed.get()
 
     def _freeze(self, place: Place, value: Any) -> Any:
         found: list[Any] = []

@@ -33,6 +33,9 @@ _MUTATING_METHODS: Final = (
     *("difference_update", "intersection_update", "symmetric_difference_update"),
 )
 
+_OrderHook = Callable[[], bool]
+"""Called for each sorted dict with several keys. It returns whether to reverse them."""
+
 
 class SortedSet(set[Any]):
     """A set inside a dict. It iterates in canonical order, because a set's own differs between processes."""
@@ -68,7 +71,7 @@ class Frozen(FrozenContainer, CachedKey):
         """Return a mutable container: built-in methods such as `copy` and `|` call the class of `self`."""
         return cls._builtin_class(*arguments, **keywords)
 
-    def _thaw(self) -> Any:
+    def _thaw(self, is_reversed: _OrderHook) -> Any:
         raise NotImplementedError
 
     def _reject_change(self, *_: object, **__: object) -> NoReturn:
@@ -82,7 +85,7 @@ class Frozen(FrozenContainer, CachedKey):
         return self.copy()  # type: ignore[attr-defined]
 
     def __deepcopy__(self, _: object) -> Any:
-        return self._thaw()
+        return thaw(self)
 
     def __reduce_ex__(self, _: object) -> tuple[Any, ...]:
         return self._create, (self._content(),)
@@ -118,10 +121,11 @@ class FrozenMapping(Frozen, dict[Any, Any]):
         factory = get_factory(self)
         return self._builtin_class() if factory is None else defaultdict(factory)
 
-    def _thaw(self) -> dict[Any, Any]:
+    def _thaw(self, is_reversed: _OrderHook) -> dict[Any, Any]:
         thawed = self.make_empty()
-        for name, entry in self.items():
-            thawed[name] = thaw(entry)
+        reverses = len(self) > 1 and not isinstance(self, OrderedDict) and is_reversed()
+        for name, entry in reversed(self.items()) if reverses else self.items():
+            thawed[name] = thaw(entry, is_reversed)
         return thawed
 
     def __hash__(self) -> int:  # type: ignore[override]
@@ -159,8 +163,8 @@ class FrozenList(Frozen, list[Any]):
     def _content(self) -> Hashable:
         return tuple(self)
 
-    def _thaw(self) -> list[Any]:
-        return list(map(thaw, self))
+    def _thaw(self, is_reversed: _OrderHook) -> list[Any]:
+        return [thaw(item, is_reversed) for item in self]
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(tuple(self))
@@ -180,8 +184,8 @@ class FrozenDeque(Frozen, deque[Any]):
     def _content(self) -> Hashable:
         return self.maxlen, tuple(self)
 
-    def _thaw(self) -> deque[Any]:
-        return deque(map(thaw, self), self.maxlen)
+    def _thaw(self, is_reversed: _OrderHook) -> deque[Any]:
+        return deque([thaw(item, is_reversed) for item in self], self.maxlen)
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(tuple(self))
@@ -200,7 +204,7 @@ class FrozenSet(Frozen, SortedSet):
     def _content(self) -> Hashable:
         return frozenset(self)
 
-    def _thaw(self) -> SortedSet:
+    def _thaw(self, is_reversed: _OrderHook) -> SortedSet:
         return SortedSet(self)
 
     def __hash__(self) -> int:  # type: ignore[override]
@@ -268,9 +272,9 @@ def to_value(value: Any, context: object, found: list[Any] | None = None, depth:
     return value
 
 
-def thaw(value: Any) -> Any:
+def thaw(value: Any, is_reversed: _OrderHook = lambda: False) -> Any:
     """Return a mutable copy of a frozen container, and any other value as it is."""
-    return value._thaw() if isinstance(value, Frozen) else value
+    return value._thaw(is_reversed) if isinstance(value, Frozen) else value
 
 
 def to_mutable(value: Any) -> Any:

@@ -142,6 +142,9 @@ class Run(ABC):
     stored_copies: frozenset[str] = frozenset()
     """The names of the variables and message classes in which the method has stored a copy of a node."""
 
+    sorted_dicts: frozenset[str] = frozenset()
+    """The names of the dict variables from which the method has got several keys in sorted order."""
+
     has_stale_copy = False
     shared_containers: frozenset[tuple[Node, str]] = frozenset()
     """What the method has done with live copies; see copies.py."""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from dscheck._compat.catalogue import translate_name
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
+from dscheck.checker.rules.audits.dict_order import DictOrderAudit
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -68,6 +69,7 @@ class System(CompiledModel):
         self.direct = DirectRunner(self, direct)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.identity_audit = IdentityAudit(self, self.direct)
+        self.dict_order_audit = DictOrderAudit(self)
         self._only, self._seed = only, seed
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
@@ -127,6 +129,7 @@ class System(CompiledModel):
                         self.python_calls += 1
                         tally.tracked_runs += 1
                         self.direct.policy.count_tracked_run(tree, footprint)
+                        self.dict_order_audit.sample(tree, state, footprint)
                         self.add_footprint(tree, footprint)
             self._update_permutations()
 

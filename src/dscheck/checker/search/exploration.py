@@ -108,6 +108,7 @@ class Exploration:
         self._safety_formulas: tuple[str, ...] = ()
         self._prefix_result: LivenessResult | None = None
         """The result of the check for bad prefixes, if that has ended the search."""
+        self._order_warnings: tuple[str, ...] = ()
         self._identity_warnings: list[str] = []
         self.needs_tracked_runs = False
         """Whether the result is void, because a method that ran directly may depend on object identity."""
@@ -361,6 +362,9 @@ class Exploration:
                 AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
             )
             self._audit_identity(report)
+            self._order_warnings = tuple(
+                self._system.dict_order_audit.find_warnings(report.trace, self._budget)
+            )
         except KeyboardInterrupt:  # the result of the search remains valid
             return _Audit(0, is_complete=False)
         return _Audit(audited, is_complete=not self._budget.is_expired)
@@ -444,7 +448,9 @@ class Exploration:
             symmetry=self._reduction.summarize(report),
             cluster=self._pool.stats if self._pool else None,
             graph=self._build_graph(report),
-            mistakes=(*self._identity_warnings, *self._find_mistakes(report)) if finding is None else (),
+            mistakes=self._order_warnings
+            if finding
+            else (*self._order_warnings, *self._identity_warnings, *self._find_mistakes(report)),
         )
         result = replace(result, seconds=result.seconds + self._budget.elapsed())
         if request.walks is not None and isinstance(report, Report):

@@ -153,7 +153,9 @@ def add_earlier_walks(result: Result, earlier: Result) -> Result:
             old if old.reached else new for old, new in zip(earlier.goals, result.goals, strict=True)
         ),
         vacuous=tuple(entry for entry in result.vacuous if entry in earlier.vacuous),
-        mistakes=() if result.finding else tuple(dict.fromkeys(earlier.mistakes + result.mistakes)),
+        mistakes=result.mistakes
+        if result.finding
+        else tuple(dict.fromkeys(earlier.mistakes + result.mistakes)),
         stored_copies=tuple(sorted({*earlier.stored_copies, *result.stored_copies})),
         python_calls=earlier.python_calls + result.python_calls,
         python_seconds=earlier.python_seconds + result.python_seconds,

@@ -21,6 +21,8 @@ class Change:
     after: str
 
     def __str__(self) -> str:
+        if changed := _format_changed_entries(self.variable, self.before, self.after):
+            return changed
         if added := format_addition(self.before, self.after):
             return f"{self.variable} {added}"
         return f"{self.variable}: {self.before} => {self.after}"
@@ -250,13 +252,45 @@ def format_addition(before: str, after: str) -> str | None:
     return None
 
 
+def _format_changed_entries(variable: str, before: str, after: str) -> str | None:
+    """Return the change of a dict entry by entry; None for other values, and if the keys change places."""
+    if (old := _split_entries(before)) is None or (new := _split_entries(after)) is None:
+        return None
+    kept = [key for key in old if key in new]
+    if kept != [key for key in new if key in old]:
+        return None
+    parts = [f"del {variable}[{key}]" for key in old if key not in new]
+    for key, value in new.items():
+        if key not in old:
+            parts.append(f"{variable}[{key}] = {value}")
+        elif old[key] != value:
+            parts.append(str(Change(f"{variable}[{key}]", old[key], value)))
+    return "; ".join(parts)
+
+
+def _split_entries(text: str) -> dict[str, str] | None:
+    """Return the source text of a dict's keys and values; None if the text is no dict."""
+    value = _parse(text) if text.startswith("{") else None
+    if not isinstance(value, ast.Dict) or None in value.keys:
+        return None
+    encoded = text.encode()
+    parts = (
+        [encoded[one.col_offset : one.end_col_offset].decode() for one in nodes if one]
+        for nodes in (value.keys, value.values)
+    )
+    return dict(zip(*parts, strict=True))
+
+
+def _parse(text: str) -> ast.expr | None:
+    try:
+        return ast.parse(text, mode="eval").body
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        return None
+
+
 def _split_elements(text: str) -> list[str]:
     """Return the source text of each element or entry of a collection; empty if it does not parse."""
-    try:
-        value = ast.parse(text, mode="eval").body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        return []
-    match value:
+    match _parse(text):
         case ast.Dict(keys=keys, values=values):
             spans = [(key or item, item) for key, item in zip(keys, values, strict=True)]
         case ast.List(elts=elements) | ast.Set(elts=elements):

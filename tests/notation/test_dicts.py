@@ -1,0 +1,442 @@
+"""Dict variables, and dicts in values. `differential/test_dict_idioms.py` tests their methods."""
+
+from __future__ import annotations
+
+import json
+import pickle
+from collections import Counter, OrderedDict, defaultdict, deque
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+import pytest
+
+from differential.agreement import compare
+from dscheck import (
+    Message,
+    Model,
+    ModelError,
+    Node,
+    Verdict,
+    action,
+    always,
+    before,
+    budget,
+    choose,
+    every_step,
+    explore,
+    follow,
+    param,
+    prove,
+    receive,
+    refines,
+    require,
+    var,
+    view,
+    volatile,
+)
+from dscheck.checker.notation.frozen import freeze, thaw
+from dscheck.checker.notation.values import key
+from dscheck.checker.search.reduction import symmetry
+from dscheck.checker.traces.trace import Change
+from dscheck.testing import conforms
+
+
+class Orders(Model):
+    orders: int = param(3)
+    status: dict[int, str] = var({})
+
+    def setup(self):
+        self.domain(int, range(self.orders))
+
+    @action
+    def place(self, order: int):
+        require(order not in self.status)
+        self.status[order] = "placed"
+
+    @action
+    def ship(self, order: int):
+        require(self.status.get(order) == "placed")
+        self.status[order] = "shipped"
+
+    @action
+    def forget(self, order: int):
+        require(self.status.pop(order, None) == "shipped")
+
+    @always
+    def is_known(self, order: int):
+        return self.status.get(order) != "lost"
+
+
+class ShipsOnce(Orders):
+    @always
+    def few(self):
+        return Counter(self.status.values())["shipped"] < 2
+
+
+def test_the_order_of_insertion_is_no_part_of_the_state():
+    assert explore(Orders()).states == 3**3
+
+
+def test_an_ordered_dict_keeps_the_order_of_insertion():
+    class Ordered(Orders):
+        status: OrderedDict[int, str] = var(OrderedDict())
+
+    assert explore(Ordered()).states == 1 + 3 * 2 + 6 * 2**2 + 6 * 2**3
+
+
+def test_reading_one_key_depends_on_that_key_alone():
+    result = explore(Orders(orders=6), symmetry="off")
+    assert result.states == 3**6
+    assert result.python_calls == 6 * (2 + 3 + 3 + 3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"walks": 50}, {"direct": "on"}])
+def test_every_engine_finds_the_violation(options):
+    result = explore(ShipsOnce(), **options)
+    assert result.verdict is Verdict.VIOLATED
+    assert list(result.trace.states())[-1]["status"].count("shipped") == 2
+
+
+@pytest.mark.slow
+def test_symbolic_search_and_proofs():
+    assert explore(Orders(orders=20), engine="symbolic").states == 3**20
+    assert prove(Orders()).verdict is Verdict.HOLDS
+    assert prove(ShipsOnce()).verdict is not Verdict.HOLDS
+
+
+class Gossip(Message):
+    clock: dict[Peer, int]
+
+
+class Peer(Node):
+    clock: dict[Peer, int] = volatile({})
+
+
+class Clocks(Model):
+    crashes: int = budget("crash", 1)
+
+    def setup(self):
+        self.make(Peer, 2, "p")
+
+    @action
+    def tick(self, p: Peer):
+        require(p not in p.clock)
+        p.clock[p] = 1
+        p.broadcast(Gossip(clock=dict(p.clock)))
+
+    @receive
+    def merge(self, p: Peer, m: Gossip):
+        for name, time in m.clock.items():
+            p.clock[name] = max(time, p.clock.get(name, 0))
+
+    @every_step
+    def grows_or_resets(self, p: Peer):
+        return not p.clock or before(lambda: p.clock).keys() <= p.clock.keys()
+
+
+class Forgets(Clocks):
+    def merge(self, p: Peer, m: Gossip):
+        p.clock = m.clock
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Clocks, Forgets])
+def test_dicts_in_nodes_and_messages_agree_with_the_oracle(model):
+    assert bool(compare(model(), states=500).findings) is (model is Forgets)
+
+
+@pytest.mark.slow
+def test_symmetry_permutes_keys_and_dicts_in_messages(monkeypatch):
+    class Safe(Clocks):
+        grows_or_resets = None
+
+        @always
+        def small(self, p: Peer):
+            return sum(p.clock.values()) <= 2
+
+    monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 1)
+    monkeypatch.setattr(symmetry, "MIN_PERMUTATIONS", 2)
+    reduced, full = explore(Safe()), explore(Safe(), symmetry="off")
+    assert reduced.states == full.states > reduced.symmetry.visited
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_mapping_assigns_an_abstract_dict(direct):
+    class Lists(Model):
+        steps: defaultdict[int, list[str]] = var(defaultdict(list))
+
+        @action
+        def advance(self, order: range(2)):
+            require(len(self.steps[order]) < 2)
+            self.steps[order].append("shipped" if self.steps[order] else "placed")
+
+        @refines(lambda self: Orders(orders=2))
+        def keeps_the_last(self, spec: Orders):
+            spec.status = {order: self.steps[order][-1] for order in range(2) if self.steps[order]}
+
+    class Skips(Lists):
+        def advance(self, order: range(2)):
+            self.steps[order] = ["shipped"]
+
+    result = explore(Lists(), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 9)  # the mapping's reads insert no keys
+    assert explore(Skips(), direct=direct).verdict is Verdict.VIOLATED
+
+
+def test_a_view_of_an_ordered_dict_keeps_its_order():
+    class Viewed(Orders):
+        status: OrderedDict[int, str] = var(OrderedDict())
+
+        @view
+        def all_of_it(self):
+            return self.status
+
+    assert explore(Viewed(orders=2)).states == 1 + 2 * 2 + 2 * 2**2
+
+
+# -- the order of the keys
+
+
+def explore_step(step, declared=None, **options):
+    """Search a model whose one step is the function `step`."""
+
+    class Generated(Model):
+        d: dict = var({1: 1, 2: 2} if declared is None else declared, fixed_keys=False)
+        e: dict = var({})
+        x: object = var(None)
+        log: list = var([])
+
+        @action
+        def go(self):
+            step(self)
+
+    return explore(Generated(), depth=2, **options)
+
+
+@pytest.mark.parametrize(
+    ("declared", "read", "depends"),
+    [
+        (None, lambda d: next(iter(d)), True),
+        (None, lambda d: tuple(d.values()), True),
+        ({0: {1: 1, 2: 2}}, lambda d: dict(d[0]).popitem(), True),
+        (OrderedDict({1: 1, 2: 2}), lambda d: next(iter(d)), False),
+        (None, lambda d: choose(list(d)), False),
+        (None, lambda d: (sum(d.values()), min(d), dict(d)), False),
+    ],
+)
+def test_warns_of_a_step_that_depends_on_the_order(declared, read, depends):
+    result = explore_step(lambda self: setattr(self, "x", read(self.d)), declared)
+    assert (
+        any(text.startswith("go depends on the order of the keys in d") for text in result.mistakes)
+        is depends
+    )
+
+
+def test_a_counterexample_that_depends_on_the_order_has_the_warning():
+    class First(Orders):
+        @always
+        def oldest_is_last(self):
+            return len(self.status) < 2 or next(iter(self.status)) == max(self.status)
+
+    result = explore(First())
+    assert result.verdict is Verdict.VIOLATED
+    assert "oldest_is_last depends on the order" in str(result)
+
+
+# -- dicts in values
+
+
+class Cart(NamedTuple):
+    items: dict[str, list[int]]
+
+
+@dataclass(frozen=True)
+class Box:
+    labels: dict[str, int]
+
+
+@pytest.mark.parametrize(
+    "original",
+    [
+        {"b": [1, {2}], "a": deque([{}], 3)},
+        defaultdict(list, a=[1]),
+        Counter("aab"),
+        OrderedDict(b=1, a=2),
+    ],
+)
+def test_a_frozen_dict_reads_like_the_original(original):
+    frozen = freeze(original, "x")
+    assert frozen == original == thaw(frozen) == deepcopy(frozen) == frozen.copy() == frozen | {}
+    assert type(thaw(frozen)) is type(frozen.copy()) is type(frozen | {}) is type(original)
+    assert key(pickle.loads(pickle.dumps(frozen))) == key(frozen)
+    assert {frozen: 1}[freeze(original, "x")] == 1
+
+
+def test_frozen_dicts_differ_by_types_but_not_by_order():
+    dicts = [{1: 1, 2: 2}, {2: 2, 1: 1}, {1: True, 2: 2}, Counter({1: 1, 2: 2}), {1: [1]}, {1: (1,)}]
+    assert len({key(freeze(one, "x")) for one in dicts}) == len(dicts) - 1
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_records_and_lists_hold_dicts(direct):
+    def step(self):
+        items = deepcopy(self.x.items) if self.x else {"a": []}
+        items["a"].append(len(self.log))
+        self.x, self.d[1] = Cart(items), Box({"n": 1})
+        self.log.append({"cart": self.x})
+
+    class_names = explore_step(step, direct=direct, coverage=True).coverage.values
+    assert class_names["x"][-1] == "Cart(items={'a': [0, 1]})"
+    assert class_names["d[1]"] == ("1", "Box(labels={'n': 1})")
+
+
+def change_after_storing(self):
+    self.log.append(entry := {})
+    entry["term"] = 1
+
+
+def change_in_record(self):
+    self.x = self.x or Cart({"a": []})
+    self.x.items["a"].append(1)
+
+
+def contain_itself(self):
+    self.d[1] = inner = []
+    inner.append(inner)
+
+
+@pytest.mark.parametrize(
+    ("step", "message"),
+    [
+        (change_after_storing, r"log: a dict in \{\} changes after it is stored"),
+        (change_in_record, r"\[\] is read-only, because it is part of a value"),
+        (contain_itself, r"d\[1\]: a container contains itself"),
+        (lambda self: setattr(self, "e", self.d), "Generated.e and Generated.d refer to the same object"),
+        (lambda self: self.e.update(a=(shared := []), b=shared), r"e\['b'\] and e\['a'\] refer to the same"),
+        (lambda self: self.e.update(a=self.log), r"e\['a'\] and Generated.log refer to the same object"),
+        (lambda self: setattr(self, "x", self.d), r"is a dict variable, .*; write dict\(...\) around it"),
+        (lambda self: setattr(self, "e", Counter()), r"e is declared as dict\(...\), and keeps that class"),
+        (lambda self: setattr(self, "e", None), r"None does not have; write dict\(...\)"),
+        (lambda self: self.e.update(a=bytearray()), r"e\['a'\]: bytearray\(b''\) is a bytearray"),
+        (lambda self: self.e.update({object(): 1}), "a key of e: .* is compared by identity"),
+        (
+            lambda self: self.d.get(True),
+            "True equals 1 in Python, but has another type; use one type of keys",
+        ),
+    ],
+)
+def test_refuses_what_a_state_cannot_represent(step, message):
+    with pytest.raises(ModelError, match=message):
+        explore_step(step)
+
+
+def test_a_direct_run_stores_a_dict_as_the_step_left_it():
+    def step(self):
+        self.e = entries = {}
+        entries["a"] = 1
+        self.x = entries
+
+    assert explore_step(step, direct="on", coverage=True).coverage.values["x"][-1] == "{'a': 1}"
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_property_cannot_change_a_dict(direct):
+    class Changes(Orders):
+        @always
+        def pops(self):
+            return self.status.pop(0, None) != "lost"
+
+    with pytest.raises(ModelError, match=r"pops assigns status\[0\], but a property must only read"):
+        explore(Changes(), direct=direct)
+
+
+def test_warns_of_a_value_that_the_annotation_excludes():
+    class Annotated(Orders):
+        status: dict[int, Literal["placed", "shiped"]] = var({})
+
+    assert (
+        "status[0] = 'shipped' after ship(0), but `status` is annotated" in explore(Annotated()).mistakes[0]
+    )
+
+
+# -- traces, logs and implementations
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "text"),
+    [
+        ("{}", "{'a': 1}", "d['a'] = 1"),
+        ("{s1: 1, s2: 2}", "{s2: 3}", "del d[s1]; d[s2]: 2 => 3"),
+        ("{1: {'é': [1]}}", "{1: {'é': [1, 2]}}", "d[1]['é'] += [2]"),
+        ("{1: 0, 2: 0}", "{2: 0, 1: 0}", "d: {1: 0, 2: 0} => {2: 0, 1: 0}"),
+        ("{}", "{1}", "d: {} => {1}"),
+    ],
+)
+def test_a_trace_shows_the_entries_that_change(old, new, text):
+    assert str(Change("d", old, new)) == text
+
+
+@pytest.mark.parametrize("model", [ShipsOnce, Forgets])
+def test_an_itf_trace_has_maps_and_can_be_followed(model, tmp_path):
+    result = explore(model())
+    (tmp_path / "trace.itf.json").write_text(result.to_itf())
+    last = json.loads(result.to_itf())["states"][-1]
+    assert last.get("status", last.get("clock"))["#map"]
+    assert follow(model(), tmp_path / "trace.itf.json").finding.name == result.finding.name
+
+
+@pytest.mark.parametrize(
+    ("after", "holds"),
+    [
+        ({"status": {"0": "placed", "1": "placed"}}, True),
+        ({"status[1]": "placed", "len(status)": 2}, True),
+        ({"status": {"1": "placed"}}, False),
+        ({"status": {}}, False),
+        ({"status": {"1": "placed", "2": "placed"}}, False),
+        ({"status[2]": "placed"}, False),
+    ],
+)
+def test_a_dict_in_a_log_is_the_whole_dict(after, holds):
+    log = [{"action": "place", "order": 0}, {"action": "place", "order": 1, "after": after}]
+    assert follow(Orders(), log).verdict is (Verdict.HOLDS if holds else Verdict.VIOLATED)
+
+
+def test_a_log_gives_a_dict_as_an_argument():
+    class Carts(Model):
+        carts: dict[str, dict[int, int]] = var({})
+
+        @action
+        def fill(self, user: str, items: dict[int, int]):
+            self.carts[user] = items
+            self.carts[user][0] = sum(items.values())
+
+    log = [{"action": "fill", "user": "ann", "items": {"7": 2, "8": 3}, "after": {"carts[ann][0]": 5}}]
+    assert follow(Carts, log).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+def test_an_adapter_gets_dicts_that_it_may_change():
+    class Adapter:
+        def __init__(self):
+            self.clocks = {"p1": {}, "p2": {}}
+
+        def tick(self, p):
+            self.clocks[p][p] = 1
+
+        def merge(self, p, m):
+            while m.clock:
+                name, time = m.clock.popitem()
+                self.clocks[p][name.name] = time
+
+        def state(self):
+            return {f"{name}.clock": clock for name, clock in self.clocks.items()}
+
+    class Deaf(Adapter):
+        def merge(self, p, m):
+            pass
+
+    assert conforms(Clocks(crashes=0), Adapter).verdict is Verdict.HOLDS
+    with pytest.raises(AssertionError, match="clock"):
+        conforms(Clocks(crashes=0), Deaf)
