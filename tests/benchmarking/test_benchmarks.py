@@ -320,18 +320,21 @@ def test_spin_reduces_the_ring_of_processes(tmp_path: Path) -> None:
         result.facts.states for result in run_comparison(comparison, 1, ignore_progress)
     )
     assert explicit == symbolic == 116
-    assert len(spin) + len(comparison.absent) == 1 and all(states < 116 for states in spin)
+    assert len(spin) + len(comparison.absent) == 1
+    assert all(states < 116 for states in spin)
 
 
 @pytest.mark.slow
 def test_default_options_are_compared_on_every_model() -> None:
     from benchmarks.explore import defaults, spaces
+
     from dscheck import models
 
     jobs = defaults.list_jobs()
     assert {*models.names(), "ring_election-10"} <= jobs.keys()
     row = defaults.compare(spaces.two_phase_commit(2).dscheck_job, runs=1)
-    assert row.result.states == 56 and row.ratio >= 1
+    assert row.result.states == 56
+    assert row.ratio >= 1
 
 
 def test_two_processes_both_run_and_one_reports(tmp_path: Path) -> None:

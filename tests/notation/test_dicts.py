@@ -38,6 +38,7 @@ from dscheck import (
 from dscheck.checker.notation.frozen import freeze, thaw
 from dscheck.checker.notation.values import key
 from dscheck.checker.search.reduction import symmetry
+from dscheck.checker.traces.itf import render_itf
 from dscheck.checker.traces.trace import Change
 from dscheck.testing import conforms
 
@@ -242,7 +243,7 @@ def test_a_counterexample_that_depends_on_the_order_has_the_warning():
 
     result = explore(First())
     assert result.verdict is Verdict.VIOLATED
-    assert "oldest_is_last depends on the order" in str(result)
+    assert "oldest_is_last depends on the order" in result.mistakes[0]
 
 
 # -- dicts in values
@@ -269,7 +270,7 @@ class Box:
 def test_a_frozen_dict_reads_like_the_original(original):
     frozen = freeze(original, "x")
     assert frozen == original == thaw(frozen) == deepcopy(frozen) == frozen.copy() == frozen | {}
-    assert type(thaw(frozen)) is type(frozen.copy()) is type(frozen | {}) is type(original)
+    assert type(thaw(frozen)) is type(frozen.copy()) is type(frozen | original) is type(original)
     assert key(pickle.loads(pickle.dumps(frozen))) == key(frozen)
     assert {frozen: 1}[freeze(original, "x")] == 1
 
@@ -381,8 +382,8 @@ def test_a_trace_shows_the_entries_that_change(old, new, text):
 @pytest.mark.parametrize("model", [ShipsOnce, Forgets])
 def test_an_itf_trace_has_maps_and_can_be_followed(model, tmp_path):
     result = explore(model())
-    (tmp_path / "trace.itf.json").write_text(result.to_itf())
-    last = json.loads(result.to_itf())["states"][-1]
+    (tmp_path / "trace.itf.json").write_text(text := render_itf(result.trace, ""))
+    last = json.loads(text)["states"][-1]
     assert last.get("status", last.get("clock"))["#map"]
     assert follow(model(), tmp_path / "trace.itf.json").finding.name == result.finding.name
 
@@ -437,6 +438,6 @@ def test_an_adapter_gets_dicts_that_it_may_change():
         def merge(self, p, m):
             pass
 
-    assert conforms(Clocks(crashes=0), Adapter).verdict is Verdict.HOLDS
+    conforms(Clocks(crashes=0), Adapter)
     with pytest.raises(AssertionError, match="clock"):
         conforms(Clocks(crashes=0), Deaf)

@@ -133,7 +133,7 @@ class TrackedDict(NotAValue):
             for name, value in dict(*others, **named).items():
                 self[name] = value
 
-    def __ior__(self, other: Any) -> Self:  # type: ignore[misc]
+    def __ior__(self, other: Any) -> Self:
         if isinstance(self, Counter):
             return _operator("__ior__")(self, other)  # type: ignore[no-any-return]
         self.update(other)

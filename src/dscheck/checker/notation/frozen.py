@@ -136,7 +136,7 @@ class FrozenDict(FrozenMapping):
     _builtin_class = dict
 
 
-class FrozenDefaultDict(FrozenMapping, defaultdict[Any, Any]):  # type: ignore[misc]
+class FrozenDefaultDict(FrozenMapping, defaultdict[Any, Any]):
     _builtin_class = defaultdict
 
     def __missing__(self, name: Any) -> Any:
@@ -144,11 +144,11 @@ class FrozenDefaultDict(FrozenMapping, defaultdict[Any, Any]):  # type: ignore[m
         return freeze(self.make_empty()[name], "the default of a defaultdict")
 
 
-class FrozenCounter(FrozenMapping, Counter[Any]):  # type: ignore[misc]
+class FrozenCounter(FrozenMapping, Counter[Any]):
     _builtin_class = Counter
 
 
-class FrozenOrderedDict(FrozenMapping, OrderedDict[Any, Any]):  # type: ignore[misc]
+class FrozenOrderedDict(FrozenMapping, OrderedDict[Any, Any]):
     _builtin_class = OrderedDict
 
 
@@ -212,7 +212,13 @@ class FrozenSet(Frozen, SortedSet):
 
 
 _FROZEN_CLASSES: Final[dict[type, type[Frozen]]] = {
-    cls._builtin_class: cls for cls in (*FrozenMapping.__subclasses__(), FrozenList, FrozenDeque, FrozenSet)
+    dict: FrozenDict,
+    defaultdict: FrozenDefaultDict,
+    Counter: FrozenCounter,
+    OrderedDict: FrozenOrderedDict,
+    list: FrozenList,
+    deque: FrozenDeque,
+    set: FrozenSet,
 }
 
 

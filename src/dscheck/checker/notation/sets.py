@@ -201,7 +201,8 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
             raise ModelError(f"{self._name}: {value!r} is not a set; write {{...}}, set(...) or set()")
         self._validate(value)
         return TrackedSet(
-            self._collection, BorrowedSet(value if type(value) in (set, SortedSet) else set(value))
+            self._collection,
+            BorrowedSet(value if type(value) is set or type(value) is SortedSet else set(value)),
         )
 
     def fill(self, members: Iterable[Any]) -> None:

@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from dscheck.checker.notation.dicts import TrackedDict, open_buffer
 from dscheck.checker.notation.entries import Entry, EntryBuffer
 from dscheck.checker.notation.frozen import Frozen
-from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.run import Collection, Place
 
-if TYPE_CHECKING:
-    from dscheck.checker.plain.state import PlainState
+
+class _State(Protocol):
+    """The part of a `PlainState` that its dicts use."""
+
+    dicts: dict[Collection, dict[Any, Entry]]
+    buffers: dict[Any, Any]
+
+    @property
+    def bindings(self) -> Bindings: ...
 
 
 def load_entry(entries: dict[Any, Entry], place: Place, entry: Entry) -> None:
@@ -25,7 +32,7 @@ def load_entry(entries: dict[Any, Entry], place: Place, entry: Entry) -> None:
 class PlainDict(TrackedDict):
     """Until a run needs the buffer, it looks up keys and immutable values in the state's own entries."""
 
-    def __init__(self, collection: Collection, state: PlainState, target: Target) -> None:
+    def __init__(self, collection: Collection, state: _State, target: Target) -> None:
         super().__init__(collection)
         self._state, self._stored, self._target = state, state.dicts[collection], target
 

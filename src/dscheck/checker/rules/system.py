@@ -69,7 +69,7 @@ class System(CompiledModel):
         self.direct = DirectRunner(self, direct)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.identity_audit = IdentityAudit(self, self.direct)
-        self.dict_order_audit = DictOrderAudit(self)
+        self.dict_order_audit = DictOrderAudit(self, self.direct)
         self._only, self._seed = only, seed
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))

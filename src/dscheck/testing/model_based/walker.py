@@ -137,9 +137,9 @@ class Call:
         args = self.instance.args
         return args if self.instance.delivery is None else (*args[:-1], self.footprint.run.delivered)
 
-    @cached_property
+    @property
     def plain_args(self) -> tuple[Any, ...]:
-        """The arguments, followed by the value of each `choose`, with nodes as their names."""
+        """New copies of the arguments and of the value of each `choose`, with nodes as their names."""
         return tuple(map(to_plain, (*self.args, *self.footprint.run.chosen)))
 
 

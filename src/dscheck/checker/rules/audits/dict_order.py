@@ -18,8 +18,9 @@ from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
+    from dscheck.checker.rules.compiled_model import CompiledModel
+    from dscheck.checker.rules.direct.runner import DirectRunner
     from dscheck.checker.rules.runs.footprint import Footprint
-    from dscheck.checker.rules.system import System
     from dscheck.common.limits import Budget
 
 _MAX_SAMPLES: Final = 200
@@ -30,8 +31,8 @@ _MAX_CHOICES: Final = 256
 class DictOrderAudit:
     """Keeps the first states in which each method has read a dict with several keys."""
 
-    def __init__(self, system: System) -> None:
-        self._system = system
+    def __init__(self, system: CompiledModel, direct: DirectRunner) -> None:
+        self._system, self._direct = system, direct
         self._counts: Counter[str] = Counter()
         self._samples: list[tuple[int, State]] = []
 
@@ -48,7 +49,7 @@ class DictOrderAudit:
             return
         taken = [(tree, before) for (_, _, before), (tree, _, _) in pairwise(counterexample)]
         checked = [(tree, state) for _, _, state in counterexample[-1:] for tree in system.trees(*PREDICATES)]
-        for tree, state in [*checked, *taken, *self._samples, *system.direct.list_sampled_runs()]:
+        for tree, state in [*checked, *taken, *self._samples, *self._direct.list_sampled_runs()]:
             instance = system.instances[tree]
             if budget.is_expired:
                 break
@@ -76,7 +77,7 @@ class DictOrderAudit:
 
     def _identify(self, tree: int, state: State, footprint: Footprint) -> Hashable:
         if footprint.error is not None:
-            return type(footprint.error)
+            return type(footprint.error).__name__
         if footprint.leaf < 0 or self._system.instances[tree].kind not in STEPS:
             return footprint.leaf
         return trim_state(self._system.encoding.slots.apply(state, *footprint.effects))

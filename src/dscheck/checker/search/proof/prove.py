@@ -250,9 +250,10 @@ class _Prover:
         verdict, selected = _decide_verdict(stop, finding, account), (*self._properties, *self._lemmas)
         is_proved = verdict is Verdict.HOLDS
         mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
+        orders = self._system.dict_order_audit.find_warnings((), self._budget)
         return Proof(
             verdict=verdict,
-            mistakes=tuple(dict.fromkeys(mistakes)),
+            mistakes=tuple(dict.fromkeys((*mistakes, *orders))),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
