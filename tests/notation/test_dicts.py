@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import heapq
 import json
 import pickle
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -243,7 +244,7 @@ def test_a_counterexample_that_depends_on_the_order_has_the_warning():
 
     result = explore(First())
     assert result.verdict is Verdict.VIOLATED
-    assert "oldest_is_last depends on the order" in result.mistakes[0]
+    assert "oldest_is_last depends on the order" in str(result)
 
 
 # -- dicts in values
@@ -273,6 +274,16 @@ def test_a_frozen_dict_reads_like_the_original(original):
     assert type(thaw(frozen)) is type(frozen.copy()) is type(frozen | original) is type(original)
     assert key(pickle.loads(pickle.dumps(frozen))) == key(frozen)
     assert {frozen: 1}[freeze(original, "x")] == 1
+
+
+def test_a_frozen_list_reads_like_a_list_and_stays_as_it_is():
+    frozen, other = freeze([2, 3], "x"), [0]
+    alias = other
+    other += frozen
+    assert [1] + frozen + frozen[1:] == [1, 2, 3, 3] > [1] < frozen  # noqa: RUF005
+    assert alias == [0, 2, 3]
+    with pytest.raises(TypeError):
+        heapq.heappush(frozen, 1)
 
 
 def test_frozen_dicts_differ_by_types_but_not_by_order():

@@ -1,16 +1,18 @@
 """Frozen containers: the form in which a state holds a dict, and the lists, sets and dicts inside it.
 
-Each is a read-only, hashable subclass of the built-in class, so it reads and compares like the original. As
-for Python's `==`, the order of insertion matters only in an `OrderedDict`. Any other dict is stored sorted.
+Each is read-only and hashable, and reads and compares like the original. As for Python's `==`, the order of
+insertion matters only in an `OrderedDict`. Any other dict is stored sorted.
 """
 
 from __future__ import annotations
 
+import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, ClassVar, Final, NoReturn
 
+from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.introspection import FrozenContainer, rebuild
 from dscheck.checker.notation.values import (
     MAX_DEPTH,
@@ -64,7 +66,7 @@ class Frozen(FrozenContainer, CachedKey):
 
     def __init_subclass__(cls) -> None:
         for name in _MUTATING_METHODS:
-            if hasattr(cls, name):
+            if hasattr(getattr(cls, "_builtin_class", dict), name):
                 setattr(cls, name, Frozen._reject_change)
 
     def __new__(cls, *arguments: Any, **keywords: Any) -> Any:
@@ -152,22 +154,50 @@ class FrozenOrderedDict(FrozenMapping, OrderedDict[Any, Any]):
     _builtin_class = OrderedDict
 
 
-class FrozenList(Frozen, list[Any]):
+def _list_method(name: str) -> Any:
+    """Make a method that forwards to the reading method `name` of a list."""
+    return lambda self, *others: getattr(self._items, name)(
+        *(other._items if type(other) is FrozenList else other for other in others)
+    )
+
+
+@Sequence.register
+class FrozenList(Frozen):
+    """It only imitates a list, because `heapq` would change a subclass without calling its methods."""
+
     _builtin_class = list
+    _items: list[Any]
 
     @classmethod
     def _create(cls, content: Iterable[Any]) -> FrozenList:
-        list.extend(frozen := list.__new__(cls), content)
+        frozen = object.__new__(cls)
+        frozen._items = list(content)
         return frozen
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return list
+
     def _content(self) -> Hashable:
-        return tuple(self)
+        return tuple(self._items)
 
     def _thaw(self, is_reversed: _OrderHook) -> list[Any]:
-        return [thaw(item, is_reversed) for item in self]
+        return [thaw(item, is_reversed) for item in self._items]
 
-    def __hash__(self) -> int:  # type: ignore[override]
-        return hash(tuple(self))
+    copy, count, index, __contains__ = map(_list_method, ("copy", "count", "index", "__contains__"))
+    __getitem__, __len__ = map(_list_method, ("__getitem__", "__len__"))
+    __iter__, __reversed__ = map(_list_method, ("__iter__", "__reversed__"))
+    __eq__, __lt__, __le__ = map(_list_method, ("__eq__", "__lt__", "__le__"))
+    __ne__, __gt__, __ge__ = map(_list_method, ("__ne__", "__gt__", "__ge__"))
+    __add__, __mul__, __rmul__ = map(_list_method, ("__add__", "__mul__", "__rmul__"))
+
+    def __radd__(self, other: Any) -> Any:
+        if isinstance(other, list | deque) and is_augmented_assignment(sys._getframe(1)):
+            return other.__iadd__(self._items)
+        return other + self._items
+
+    def __hash__(self) -> int:
+        return hash(self._content())
 
 
 class FrozenDeque(Frozen, deque[Any]):

@@ -9,12 +9,10 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Hashable, Iterable
-from dis import get_instructions
-from functools import cache
 from itertools import chain
-from types import CodeType, FrameType
 from typing import Any, NamedTuple, Protocol
 
+from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.values import format_value, key
 from dscheck.common.errors import ModelError
@@ -41,23 +39,6 @@ def apply_reflected(container: Any, result: Any) -> Any:
     container.clear()
     container.update(result)
     return container
-
-
-def is_augmented_assignment(frame: FrameType) -> bool:
-    """Return whether the frame is executing an augmented assignment, such as `+=` or `|=`.
-
-    Python calls the same reflected method for ``x | s.votes`` and ``x |= s.votes``. Only the second must
-    mutate `x`, which may have aliases, so the caller's bytecode has to be inspected.
-    """
-    return _is_augmented(frame.f_code, frame.f_lasti)
-
-
-@cache
-def _is_augmented(code: CodeType, offset: int) -> bool:
-    return any(
-        instruction.offset == offset and instruction.argrepr.endswith("=")
-        for instruction in get_instructions(code)
-    )
 
 
 class Holder(Protocol):

@@ -17,10 +17,11 @@ from itertools import islice
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
 from dscheck.checker.notation import values
+from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.frozen import to_value
-from dscheck.checker.notation.held_objects import BorrowedContainer, is_augmented_assignment
+from dscheck.checker.notation.held_objects import BorrowedContainer
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.values import CachedKey, NotAValue
 from dscheck.common.errors import ModelError

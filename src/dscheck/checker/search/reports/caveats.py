@@ -13,7 +13,9 @@ from dscheck.common.verdict import Verdict
 
 def format_warnings(result: SearchOutcome) -> Iterator[str]:
     """Yield the caveats that weaken the verdict."""
-    if result.verdict in (Verdict.HOLDS, Verdict.UNDECIDED):
+    if result.verdict not in (Verdict.HOLDS, Verdict.UNDECIDED):
+        yield from result.mistakes
+    else:
         within = format_range(result)
         yield from (f"the goal {goal} was not reached{within}" for goal in result.unreached)
         if result.never_enabled:
