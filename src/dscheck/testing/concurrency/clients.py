@@ -16,6 +16,7 @@ from threading import get_ident
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow, DscheckError
+from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.members import supports_with
 from dscheck.testing.concurrency.objects.operations import (
     AWAIT,
@@ -27,12 +28,10 @@ from dscheck.testing.concurrency.objects.operations import (
     PASS_TIME,
     SETTER,
     MethodCall,
-    Opaque,
     split_call,
-    take_snapshot,
     takes_result,
 )
-from dscheck.testing.concurrency.objects.result_contents import add_contents, format_contents
+from dscheck.testing.concurrency.objects.snapshots import Opaque, ResultReader
 from dscheck.testing.concurrency.scheduling.patched_clocks import random_seeds
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
@@ -40,6 +39,7 @@ from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_
 _MAX_GENERATOR_ITEMS: Final = 1000
 """A generator that a method returns is consumed up to this length."""
 _MAX_ITERATIONS: Final = 20
+_COPIED: Final = (list, dict, set)
 
 _current_member: Final[ContextVar[str]] = ContextVar("current_member", default="")
 
@@ -84,6 +84,8 @@ class Client:
         self.thread = ScheduledThread.running[get_ident()]
         self._instance, self._loop, self._loop_members = instance, loop, loop_members
         self._enters_contexts, self._keeps_results = enters_contexts, keeps_results
+        self.uncompared: set[str] = set()
+        """The classes and fields in its results whose data is not compared."""
         self._last: Any = LAST
         self._exits: dict[int, tuple[str, Callable[[], Any]]] = {}
         """By the index of a call that has entered a context manager: its member and exit function."""
@@ -112,7 +114,7 @@ class Client:
             await self.call(index, (EXIT,), exits_at_once=False)
         if result is not None or self._last is LAST:
             self._last = result
-        snapshot, text = run_traced(None, self._observe, result)
+        snapshot, text = run_traced(None, self._observe, call[0], result)
         if manager is None:
             return CallOutcome(result, snapshot, f"returned {text}")
         description = "entered" if result is None else f"entered as {text}"
@@ -138,16 +140,17 @@ class Client:
             if self.thread.scheduler.is_over:
                 break
 
-    def _observe(self, result: Any) -> tuple[Any, str]:
+    def _observe(self, member: str, result: Any) -> tuple[Any, str]:
         """Return the snapshot and text of a result. An error in reading it does not fail the call."""
+        reader = ResultReader(self._instance)
         try:
-            snapshot, text = add_contents(take_snapshot(result), self._instance), _describe(result)
-            if isinstance(snapshot, Opaque) and snapshot.contents and text.endswith(">"):
-                text = f"{text[:-1]}{format_contents(result)}>"
-            return snapshot, text
+            return reader.read(result), reader.describe(result)
         except Exception as error:
+            reader.uncompared.add(f"the result of {member} (reading it raised {type(error).__name__})")
             text = f"a {type(result).__name__} (reading it raised {error!r})"
             return ("unreadable", type(error).__qualname__), text
+        finally:
+            self.uncompared |= reader.uncompared
 
     async def _dispatch(self, name: str, start: Callable[[], Any]) -> Any:
         """Run a coroutine in this task, in this thread with scheduling points, or in the event loop."""
@@ -215,7 +218,7 @@ class Client:
         """Return the value to pass. A container is copied, because the object may keep and change it."""
         if argument is LAST:
             return self._last
-        return run_traced(None, deepcopy, argument) if type(argument) in (list, dict, set) else argument
+        return run_traced(None, deepcopy, argument) if is_among(type(argument), _COPIED) else argument
 
     def _should_enter(self, result: Any) -> bool:
         cls = type(result)
@@ -229,7 +232,7 @@ async def resolve(value: Any) -> Any:
     """Await a value if it is awaitable, and collect the items of a generator in a list."""
     if isinstance(value, Future):
         value = asyncio.wrap_future(value) if _is_in_loop() else value.result()
-    if inspect.isawaitable(value):
+    if hasattr(type(value), AWAIT) or (inspect.isgenerator(value) and inspect.isawaitable(value)):
         if inspect.iscoroutine(value) and not _is_in_loop():
             value.close()
         _require_loop()
@@ -252,12 +255,3 @@ def _require_loop() -> None:
 
 def _is_property(instance: Any, name: str) -> bool:
     return isinstance(getattr(type(instance), name, None), property)
-
-
-def _describe(value: Any) -> str:
-    """Return the repr of a value, or its class and address if it has no working one."""
-    cls: Any = type(value)
-    with contextlib.suppress(Exception):
-        if cls.__repr__ is not object.__repr__:
-            return repr(value)
-    return f"<{cls.__name__} {id(value):#x}>"

@@ -89,9 +89,9 @@ class Subject:
     """Whether the patience ran out in some run. See `VirtualClock`."""
     own_work: Counter[str] = field(default_factory=Counter)
     """The number of threads and tasks that the object has started and left running."""
-    background_errors: dict[type, BaseException] = field(default_factory=dict)
-    sequential_errors: set[type] = field(default_factory=set)
-    """The classes of the exceptions that have ended the object's threads and tasks in sequential runs."""
+    background_errors: dict[str, BaseException] = field(default_factory=dict)
+    sequential_errors: set[str] = field(default_factory=set)
+    """The class names of the exceptions that have ended the object's threads and tasks in sequential runs."""
     may_time_out_early: bool = False
     """Whether the schedule may let a timeout expire while others can run."""
     has_waited: bool = False
@@ -100,6 +100,8 @@ class Subject:
 
     volatile_fields: set[str] = field(default_factory=set)
     """The fields of results that differ between equal runs, and are not compared."""
+    uncompared: set[str] = field(default_factory=set)
+    """The classes and fields in results whose data is not compared. See `snapshots`."""
     assumptions: set[str] = field(default_factory=set)
     """What had to be assumed to accept some run."""
     final_values: dict[str, FinalValue] = field(default_factory=dict)
@@ -296,13 +298,13 @@ class ProgramRun:
             if task.done() and not task.cancelled():
                 is_unretrieved = task._log_traceback
                 if (error := task.exception()) and self.scheduler.is_sequential:
-                    subject.sequential_errors.add(type(error))
+                    subject.sequential_errors.add(type(error).__qualname__)
                 if isinstance(error, Exception) and is_unretrieved:
                     errors.append(error)
         if self.scheduler.is_sequential:
-            subject.sequential_errors.update(map(type, errors))
+            subject.sequential_errors.update(type(error).__qualname__ for error in errors)
         self.operations.own_errors = errors
-        subject.background_errors |= {type(error): error for error in errors}
+        subject.background_errors |= {type(error).__qualname__: error for error in errors}
 
     def finish_own_work(self) -> None:
         """Run the object's threads and tasks until they have all ended or are blocked forever."""
@@ -444,6 +446,7 @@ class ProgramRun:
             task and task.uncancel()
         if error is None:
             record.result, record.outcome, record.outcome_text = outcome
+            self._subject.uncompared |= client.uncompared
             if volatile := self._subject.volatile_fields:
                 record.outcome = hide_fields(record.outcome, volatile)
         elif cancellations and isinstance(error, asyncio.CancelledError | TimeoutError):

@@ -13,8 +13,9 @@ from dataclasses import dataclass, field
 from types import NoneType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes
-from dscheck.testing.concurrency.objects.operations import CallRecord, Program, take_snapshot
+from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.objects.snapshots import take_snapshot
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 
 _STATISTIC: Final = re.compile(
@@ -70,9 +71,9 @@ def read_public_data(instance: object, assigned: Container[str]) -> dict[str, Fi
     for name, value in get_attributes(instance).items():
         if name[0] == "_":
             continue
-        is_mapping = type(value) in _MAPPINGS
-        is_assigned_sequence = type(value) in _SEQUENCES and name in assigned
-        if type(value) in (int, float):
+        is_mapping = is_among(type(value), _MAPPINGS)
+        is_assigned_sequence = is_among(type(value), _SEQUENCES) and name in assigned
+        if is_among(type(value), (int, float)):
             values[name] = FinalValue(take_snapshot(value), repr(value))
         elif (is_mapping or is_assigned_sequence) and _is_plain(value):
             values[name] = FinalValue(_Unordered(take_snapshot(value)), repr(value), is_mapping)
@@ -85,13 +86,13 @@ def _is_plain(value: Any, depth: int = 2) -> bool:
     A mapping to tuples is excluded: it is likely a memo table, whose entries may rightly be computed twice.
     """
     cls = type(value)
-    if cls in (NoneType, bool, int, float, str, bytes):
+    if is_among(cls, (NoneType, bool, int, float, str, bytes)):
         return True
-    if cls not in (*_MAPPINGS, *_SEQUENCES) or len(value) > _MAX_ITEMS or not depth:
+    if not is_among(cls, (*_MAPPINGS, *_SEQUENCES)) or len(value) > _MAX_ITEMS or not depth:
         return False
-    if cls in _MAPPINGS and any(type(item) is tuple for item in value.values()):
+    if is_among(cls, _MAPPINGS) and any(type(item) is tuple for item in value.values()):
         return False
-    items = [*value, *value.values()] if cls in _MAPPINGS else value
+    items = [*value, *value.values()] if is_among(cls, _MAPPINGS) else value
     return all(_is_plain(item, depth - 1) for item in items)
 
 

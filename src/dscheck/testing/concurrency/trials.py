@@ -452,6 +452,8 @@ class _TestRunner:
             yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
         if volatile := self._subject.volatile_fields:
             yield f"any value of {', '.join(sorted(volatile))} is right (it differs between equal runs)"
+        if uncompared := self._subject.uncompared:
+            yield f"in results, the data of {', '.join(sorted(uncompared))} is right (it cannot be compared)"
         yield from sorted(self._subject.assumptions)
         if ITERATE in self._calls.by_member:
             yield "an iteration may yield any items, but must not raise"

@@ -11,7 +11,8 @@ from dataclasses import replace
 from enum import Enum
 
 from dscheck.testing.concurrency.execution import Order
-from dscheck.testing.concurrency.objects.operations import EXIT, CallRecord, are_equivalent
+from dscheck.testing.concurrency.objects.operations import EXIT, CallRecord
+from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 
 Replay = Callable[[Order, Order], Sequence[CallRecord]]
 """`replay(order, remaining)` runs `order` sequentially. It may go on with `remaining`, to fill a cache."""

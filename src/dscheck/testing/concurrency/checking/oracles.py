@@ -41,7 +41,6 @@ from dscheck.testing.concurrency.objects.operations import (
     SETTER,
     CallRecord,
     Program,
-    are_equivalent,
     format_call,
     split_call,
 )
@@ -50,6 +49,7 @@ from dscheck.testing.concurrency.objects.result_fields import (
     find_volatile_fields,
     relax_wait_statistics,
 )
+from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 
@@ -405,10 +405,10 @@ def find_error_of_race(
     """Return an exception that ended a thread or task of the object, if no replay raises its class."""
     for error in operations.own_errors:
         for order in islice(_iter_orders(operations, level), _MAX_ORDERS):
-            if type(error) in subject.sequential_errors:
+            if type(error).__qualname__ in subject.sequential_errors:
                 break
             subject.collect_errors(program, order)
-        if type(error) not in subject.sequential_errors:
+        if type(error).__qualname__ not in subject.sequential_errors:
             return error
     return None
 

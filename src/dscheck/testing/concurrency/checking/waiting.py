@@ -30,7 +30,8 @@ from typing import Final, NamedTuple
 from dscheck.testing.concurrency.checking.cancelling_calls import has_raised_cancellation
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.execution import ProgramRun, Subject
-from dscheck.testing.concurrency.objects.operations import CallRecord, Program, are_equivalent
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 CallId = tuple[int, int, str]

@@ -3,12 +3,33 @@
 from __future__ import annotations
 
 import sys
+from abc import ABCMeta
+from collections.abc import Callable, Container
 from contextlib import suppress
+from functools import lru_cache
 from types import MemberDescriptorType
 from typing import Any, Final
 
 TEST_TOOLS: Final = frozenset({"dscheck", "hypothesis", "pytest", "_pytest", "pluggy", "coverage"})
 """The packages that are never traced."""
+
+
+def is_among(cls: type, classes: Container[type]) -> bool:
+    """Return whether a class is one of these standard ones, without using a metaclass's `==` or hash."""
+    return type(cls) is type and cls in classes
+
+
+def is_subclass(cls: type, bases: type | tuple[type, ...]) -> bool:
+    """Like `issubclass`, which hashes the class if a base is abstract."""
+    with suppress(Exception):
+        return issubclass(cls, bases)
+    return any(is_subclass(base, bases) for base in cls.__bases__ if base is not object)
+
+
+def cache_by_class(function: Callable[[type], bool]) -> Callable[[type], bool]:
+    """Cache a function's results, except for the classes that cannot be keys."""
+    cached = lru_cache(maxsize=256)(function)
+    return lambda cls: (cached if is_among(type(cls), (type, ABCMeta)) else function)(cls)
 
 
 def is_under_test(definition: Any) -> bool:

@@ -29,7 +29,12 @@ from types import (
 from typing import Any, Final, TypeVar
 from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes, is_under_test
+from dscheck.testing.concurrency.objects.introspection import (
+    get_attributes,
+    is_among,
+    is_subclass,
+    is_under_test,
+)
 from dscheck.testing.concurrency.objects.operations import Program
 
 _T = TypeVar("_T")
@@ -92,12 +97,12 @@ class _Variable:
     def is_first_use(self) -> bool:
         """Whether the saved value is a placeholder or an empty container, so a change is a first use."""
         is_placeholder = any(self._value is one for one in (None, False, _MISSING))
-        return is_placeholder or (type(self._value) in _CONTAINERS and not self._contents)
+        return is_placeholder or (is_among(type(self._value), _CONTAINERS) and not self._contents)
 
     def undo(self) -> Callable[[], None]:
         """Undo a first use, and return a function that redoes it."""
         value, used = self._value, self._read()
-        contents = value.copy() if type(value) in _CONTAINERS else None
+        contents = value.copy() if is_among(type(value), _CONTAINERS) else None
         if contents is not None:
             value.clear()
         self._assign(value)
@@ -154,12 +159,12 @@ def _iter_attributes(value: Any) -> Iterator[tuple[Any, str, Any]]:
     lazy = {
         name: _MISSING
         for name, one in definitions.items()
-        if one is None or one is False or type(one) in (cached_property, MemberDescriptorType)
+        if one is None or one is False or is_among(type(one), (cached_property, MemberDescriptorType))
     }
     for name, item in (lazy | get_attributes(value)).items():
         if type(definitions.get(name)) is MemberDescriptorType:
             yield value, name, item
-        elif type(definitions.get("__dict__")) in (GetSetDescriptorType, MemberDescriptorType):
+        elif is_among(type(definitions.get("__dict__")), (GetSetDescriptorType, MemberDescriptorType)):
             yield object.__getattribute__(value, "__dict__"), name, item
 
 
@@ -168,7 +173,7 @@ def _list_contents(value: Any, depth: int = _MAX_DEPTH) -> list[object] | None:
     cls = type(value)
     if cls is _LRU_CACHE:
         return [value.cache_info().currsize]
-    if issubclass(cls, _WRAPPERS):
+    if is_subclass(cls, _WRAPPERS):
         return _list_contents(vars(value), depth)
     if not issubclass(cls, _BASE_CONTAINERS):
         return None
@@ -217,8 +222,10 @@ class ModuleState:
         if code.co_argcount:
             first = frame.f_locals.get(code.co_varnames[0])
             values += [first, type(first)]
-        classes = {base for value in values if issubclass(type(value), type) for base in value.__mro__}
-        owned = [cls for cls in classes if vars(cls).get("__module__") == names.get("__name__")]
+        classes = {
+            id(base): base for value in values if issubclass(type(value), type) for base in value.__mro__
+        }
+        owned = [cls for cls in classes.values() if vars(cls).get("__module__") == names.get("__name__")]
         self._has_finalizers |= any("__del__" in vars(cls) for cls in owned)
         for owner in (names, *owned):
             for name in code.co_names:

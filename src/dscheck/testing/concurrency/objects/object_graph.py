@@ -36,7 +36,7 @@ class Composition:
 
 def analyze(instance: object) -> Composition:
     """Summarize an object and everything that it refers to."""
-    classes = {type(part) for part in iter_parts(instance)}
+    classes = {id(type(part)): type(part) for part in iter_parts(instance)}.values()
     bases = {str(base.__module__) for base in type(instance).__mro__}
     modules = {str(base.__module__) for cls in classes for base in cls.__mro__}
     traced = bases | {name for name in modules if name.partition(".")[0] not in _ATOMIC_PACKAGES}

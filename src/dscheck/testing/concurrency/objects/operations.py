@@ -1,14 +1,10 @@
-"""Programs, the record of each call, and snapshots for comparing results across runs."""
+"""Programs and the record of each call."""
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence, Set
-from copy import deepcopy
-from dataclasses import dataclass, fields, is_dataclass
-from enum import Enum
-from math import isnan
-from typing import Any, Final, NamedTuple
-from weakref import ReferenceType
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
 
 MethodCall = tuple[Any, ...]
 """A method name and its arguments, as in `("put", "a", 1)`, or an attribute name, as in `("size",)`."""
@@ -163,97 +159,3 @@ def format_call(call: MethodCall) -> str:
             return f"obj.{name.removesuffix(SETTER)} = {value}"
         case _:
             return f"{name}({', '.join(texts)})"
-
-
-@dataclass(frozen=True, eq=False)
-class Opaque:
-    """The snapshot of an object that is compared by identity, such as a connection or a lock."""
-
-    value: object
-    contents: Any = None
-    """A snapshot of its public data; None if that is not compared. See `result_contents`."""
-
-
-class Field(NamedTuple):
-    """The snapshot of an attribute of a result."""
-
-    name: str
-    """Such as `Statistics.waits`."""
-    value: Any
-
-
-def take_snapshot(value: Any) -> Any:
-    """Return an immutable, comparable copy of a value. It includes types, so that True differs from 1."""
-    cls, name = type(value), _name_class(value)
-    if isinstance(value, Mapping):
-        return name, frozenset((take_snapshot(key), take_snapshot(item)) for key, item in value.items())
-    if isinstance(value, Set):
-        return name, frozenset(map(take_snapshot, value))
-    if isinstance(value, tuple) and hasattr(cls, "_asdict") and hasattr(cls, "_field_defaults"):
-        return name, _snapshot_fields(value, cls._fields)
-    if isinstance(value, Sequence) and not isinstance(value, str | bytes):
-        return name, tuple(map(take_snapshot, value))
-    if is_dataclass(cls) and _defines_equality(cls):
-        return name, _snapshot_fields(value, [field.name for field in fields(value) if field.compare])
-    if callable(value) and hasattr(
-        value, "__qualname__"
-    ):  # a function, method or class, which may be new in each call
-        return name, value.__qualname__
-    if isinstance(value, ReferenceType):
-        return name, take_snapshot(value())
-    if hasattr(cls, "tolist"):  # an array, whose == is elementwise
-        return name, take_snapshot(value.tolist())
-    if isinstance(value, float) and isnan(value):
-        return name, "nan"  # because NaN is not equal to itself
-    if not _defines_equality(cls) and not isinstance(value, Enum):
-        return Opaque(value)
-    return name, value if isinstance(value, Hashable) else deepcopy(value)
-
-
-def _snapshot_fields(value: object, names: Sequence[str]) -> tuple[Field, ...]:
-    owner = type(value).__name__
-    return tuple(Field(f"{owner}.{name}", take_snapshot(getattr(value, name))) for name in names)
-
-
-def _name_class(value: object) -> str:
-    """Return the name of a value's class. The class itself is new in every run if the test defines it."""
-    return f"{type(value).__module__}.{type(value).__qualname__}"
-
-
-def _defines_equality(cls: type) -> bool:
-    return any("__eq__" in vars(base) for base in cls.__mro__[:-1])
-
-
-def are_equivalent(first: Sequence[Any], second: Sequence[Any]) -> bool:
-    """Return whether snapshots are equal up to a renaming of opaque objects, which differ in every run."""
-    return _unify([(tuple(first), tuple(second))], {})
-
-
-def _unify(pairs: Sequence[tuple[Any, Any]], bijection: Mapping[tuple[str, int], int]) -> bool:
-    """Return whether a partial bijection between opaque objects can be extended to make all pairs equal."""
-    pending, bijection = list(pairs), dict(bijection)
-    while pending:
-        match pending.pop():
-            case left, right if left == right:
-                pass
-            case Opaque(left, first_contents), Opaque(right, second_contents) if _name_class(
-                left
-            ) == _name_class(right):
-                image = bijection.setdefault(("left", id(left)), id(right))
-                preimage = bijection.setdefault(("right", id(right)), id(left))
-                if (image, preimage) != (id(right), id(left)):
-                    return False
-                if first_contents is not None and second_contents is not None:
-                    pending.append((first_contents, second_contents))
-            case tuple(left), tuple(right) if len(left) == len(right):
-                pending += zip(left, right, strict=True)
-            case frozenset(left), frozenset(right) if len(left) == len(right):
-                left, right = left - right, right - left
-                first = next(iter(left))
-                return any(
-                    _unify([*pending, (left - {first}, right - {partner}), (first, partner)], bijection)
-                    for partner in right
-                )
-            case _:
-                return False
-    return True

@@ -2,25 +2,34 @@
 
 Two kinds of field may differ between a correct concurrent run and its sequential replay: volatile ones, such
 as a random id, and statistics of waits, since no call waits in a sequential run. The functions here work on
-snapshots, in which a plain value is a pair of its class name and its contents; see `take_snapshot`.
+snapshots, in which a plain value is a pair of its class name and its contents; see `snapshots`.
 """
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
-from enum import Enum
 from functools import partial
+from itertools import starmap
 from math import inf
 from typing import Any, Final
 
 from dscheck.common.errors import ControlFlow
 from dscheck.common.lexicon.members import CONTENTION_WORDS, IN_PROGRESS_WORDS, STATISTIC_WORDS, WAIT_VERBS
 from dscheck.common.lexicon.words import split_identifier
-from dscheck.testing.concurrency.objects.operations import CallRecord, Field, Opaque, are_equivalent
+from dscheck.testing.concurrency.objects.operations import CallRecord
+from dscheck.testing.concurrency.objects.snapshots import (
+    CustomValue,
+    Field,
+    Opaque,
+    are_equivalent,
+    pair_entries,
+)
 
 _NUMBER_CLASSES: Final = ("builtins.int", "builtins.float", "builtins.bool")
+_ADDRESS: Final = re.compile(r"0x[0-9a-f]+")
 
 
 class VolatileFieldsFound(ControlFlow):
@@ -42,7 +51,19 @@ def find_volatile_fields(first: Any, second: Any) -> set[str]:
             return find_volatile_fields(left, right)
         case tuple(left), tuple(right) if len(left) == len(right):
             return set().union(*map(find_volatile_fields, left, right))
+        case frozenset(left), frozenset(right) if len(left) == len(right):
+            pairs = pair_entries(left, right) or zip(*map(_sort_members, (left, right)), strict=True)
+            return (
+                set()
+                if are_equivalent([left], [right])
+                else set().union(*starmap(find_volatile_fields, pairs))
+            )
     return set()
+
+
+def _sort_members(members: frozenset[Any]) -> list[Any]:
+    """Return the members of a set in an order that does not depend on addresses."""
+    return sorted(members, key=lambda member: _ADDRESS.sub("", repr(member)))
 
 
 def _get_id(snapshot: Any) -> str | None:
@@ -56,7 +77,7 @@ def _get_id(snapshot: Any) -> str | None:
 def _is_custom_value(snapshot: Any) -> bool:
     """Return whether a value is compared by an `__eq__` of its own, which may depend on an address."""
     class_name, value = snapshot
-    return class_name.partition(".")[0] not in sys.stdlib_module_names and not isinstance(value, tuple | Enum)
+    return class_name.partition(".")[0] not in sys.stdlib_module_names and isinstance(value, CustomValue)
 
 
 def hide_fields(snapshot: Any, names: Container[str]) -> Any:

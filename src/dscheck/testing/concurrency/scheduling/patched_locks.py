@@ -11,6 +11,7 @@ from collections.abc import Callable
 from threading import Condition, get_ident
 from typing import Any, Final
 
+from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread
 
 
@@ -79,7 +80,7 @@ class PatchedRLock(PatchedLock):
 
 def wrap_existing_lock(value: object) -> Any:
     """Return a patched lock around `value` if that is a real lock that is not held, or else None."""
-    wrapper_class = _WRAPPER_CLASSES.get(type(value))
+    wrapper_class = _WRAPPER_CLASSES[type(value)] if is_among(type(value), _WRAPPER_CLASSES) else None
     wrapper = wrapper_class(value) if wrapper_class else None
     return wrapper if wrapper and wrapper._is_free() else None
 

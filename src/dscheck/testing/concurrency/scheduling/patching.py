@@ -16,7 +16,7 @@ from functools import partial
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final
 
-from dscheck.testing.concurrency.objects.introspection import get_attributes
+from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
 from dscheck.testing.concurrency.scheduling.own_threads import METHOD_PATCHES
 from dscheck.testing.concurrency.scheduling.patched_clocks import build_function_patches, patch_datetime
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
@@ -93,7 +93,7 @@ class Patcher:
     def _find_replacement(self, value: Any) -> Any:
         cls = type(value)
         is_record = issubclass(cls, tuple) and hasattr(cls, "_make")
-        if (cls in (tuple, frozenset) or is_record) and len(value) <= _MAX_CONTAINER_SIZE:
+        if (is_among(cls, (tuple, frozenset)) or is_record) and len(value) <= _MAX_CONTAINER_SIZE:
             items = list(map(self._find_replacement, value))
             if all(new is old for new, old in zip(items, value, strict=True)):
                 return value
@@ -193,7 +193,7 @@ def _iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterato
         value, depth = pending.popleft()
         cls = type(value)
         if (
-            cls in _ATOMS
+            is_among(cls, _ATOMS)
             or id(value) in visited
             or str(cls.__module__).startswith(("dscheck.", "hypothesis.", "_pytest."))
         ):
@@ -213,7 +213,7 @@ def _iter_bindings(names: dict[str, Any], visited: dict[int, object]) -> Iterato
                 with suppress(ValueError):  # an empty cell
                     pending.append((cell.cell_contents, depth))
                     yield partial(setattr, cell), [("cell_contents", cell.cell_contents)]
-        elif cls in (property, staticmethod, classmethod):
+        elif is_among(cls, (property, staticmethod, classmethod)):
             inner = [value.fget if cls is property else value.__func__]
         elif not issubclass(cls, ModuleType) and depth < _MAX_OBJECT_DEPTH:
             inner, depth = (yield from _iter_data_bindings(value)), depth + 1

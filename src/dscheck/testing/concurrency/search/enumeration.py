@@ -18,13 +18,8 @@ from typing import Final, NamedTuple
 
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.objects.operations import (
-    CallRecord,
-    MethodCall,
-    Program,
-    are_equivalent,
-    takes_result,
-)
+from dscheck.testing.concurrency.objects.operations import CallRecord, MethodCall, Program, takes_result
+from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 from dscheck.testing.concurrency.search.footprints import (
     Footprint,
     Rank,

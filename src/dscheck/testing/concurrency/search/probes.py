@@ -12,6 +12,7 @@ from typing import Final, NamedTuple, TypeVar
 
 from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.execution import Subject
+from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.operations import SETTER, CallRecord, MethodCall, takes_result
 from dscheck.testing.concurrency.search.footprints import EVERYTHING, Footprint, ProbeChoices
 from dscheck.testing.concurrency.search.pairs import PairChoices
@@ -183,5 +184,5 @@ def interleave(items: Iterable[_T], classify: Callable[[_T], Hashable]) -> list[
 
 def _classify_outcome(call: CallRecord) -> Hashable:
     result = call.result
-    is_plain = type(result) in (bool, int, list, tuple, dict, set, str)
+    is_plain = is_among(type(result), (bool, int, list, tuple, dict, set, str))
     return call.completed is None, type(call.error).__name__, type(result).__name__, is_plain and bool(result)

@@ -27,7 +27,8 @@ from dscheck.testing.concurrency.final_state import (
     find_lost_updates,
     is_statistic,
 )
-from dscheck.testing.concurrency.objects.operations import CallRecord, Program, are_equivalent
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule, explore_schedules
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import FULL_PATIENCE

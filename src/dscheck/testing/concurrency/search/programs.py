@@ -106,7 +106,7 @@ class CallStrategies:
         """A few calls of each member, with colliding arguments. The first is the simplest."""
         self.skipped: dict[str, str] = {}
         """The reason for each member that cannot be called."""
-        result_types = {_find_result_type(member.function) for member in members.values()}
+        result_types = [_find_result_type(member.function) for member in members.values()]
         known_values: dict[SearchStrategy[Any], list[Any]] = {
             _SMALL_DOMAINS[int]: [0, 1],
             _SMALL_DOMAINS[str]: ["a", "b"],
@@ -159,7 +159,7 @@ def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
 
 
 def _build_call_strategies(
-    function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: set[Any]
+    function: Any, arguments: Mapping[str, SearchStrategy[Any]], result_types: list[Any]
 ) -> list[SearchStrategy[Any]]:
     """Return a strategy for each argument of a method. An attribute has none."""
     if function is None:
@@ -206,7 +206,7 @@ def _find_original(function: Any) -> Any:
     return function
 
 
-def _build_value_strategy(annotation: Any, result_types: set[Any], depth: int = 0) -> SearchStrategy[Any]:
+def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int = 0) -> SearchStrategy[Any]:
     """Return a strategy for a few values of a type, or for LAST if another method returns that type."""
     if Callable in (annotation, get_origin(annotation)):
         result = (get_args(annotation) or (None,))[-1]
@@ -234,7 +234,7 @@ def _build_value_strategy(annotation: Any, result_types: set[Any], depth: int = 
 
 def _build_compound_strategy(annotation: Any, depth: int) -> SearchStrategy[Any]:
     """Return a strategy for collections and records that are made of a few small values."""
-    build = partial(_build_value_strategy, result_types=set(), depth=depth)
+    build = partial(_build_value_strategy, result_types=[], depth=depth)
     origin = get_origin(annotation) or annotation
     first, second, *_ = (*get_args(annotation), Any, Any)  # a missing type argument is Any
     if origin in (list, Sequence, Iterable, Collection, set, frozenset):
@@ -264,9 +264,8 @@ def _find_result_type(function: Any) -> Any:
     types = (
         [member for member in get_args(result) if member is not NoneType] if get_origin(result) else [result]
     )
-    return (
-        types[0] if len(types) == 1 and types[0] not in (*_SMALL_DOMAINS, bool, None, NoneType, Any) else None
-    )
+    primitives = (*_SMALL_DOMAINS, bool, None, NoneType, Any)
+    return types[0] if len(types) == 1 and not any(types[0] is one for one in primitives) else None
 
 
 def _get_hints(function: Any) -> dict[str, Any]:

@@ -18,7 +18,7 @@ from collections.abc import Hashable, Iterable, Mapping
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
-from functools import lru_cache, partial
+from functools import partial
 from itertools import chain, islice
 from types import (
     BuiltinFunctionType,
@@ -32,7 +32,12 @@ from types import (
 )
 from typing import Any, Final, NamedTuple
 
-from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS, get_attributes
+from dscheck.testing.concurrency.objects.introspection import (
+    TEST_TOOLS,
+    cache_by_class,
+    get_attributes,
+    is_among,
+)
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
 from dscheck.testing.concurrency.scheduling.scheduling_points import OPAQUE_BUILTINS, TraceScope
 
@@ -183,8 +188,8 @@ class _Walk:
             cls = type(value)
             if cls is str:
                 data.append(value)
-            elif cls in _ATOMS:
-                data.append((repr(value) if cls in (float, Decimal) else value, cls))
+            elif is_among(cls, _ATOMS):
+                data.append((repr(value) if is_among(cls, (float, Decimal)) else value, cls))
             elif id(value) in self._seen:
                 place = self._seen[id(value)][0]
                 data.append(place)
@@ -201,9 +206,9 @@ class _Walk:
 
     def _list_contents(self, value: Any) -> list[object]:
         cls: Any = type(value)
-        if cls in _TRANSPARENT:
+        if is_among(cls, _TRANSPARENT):
             return self._list_items(value)
-        if issubclass(cls, PatchedLock) or cls in _TASK_LOCKS or cls in _SEMAPHORES:
+        if issubclass(cls, PatchedLock) or is_among(cls, _TASK_LOCKS) or is_among(cls, _SEMAPHORES):
             self._locks.add(self._name, value)
             return _list_lock_contents(value)
         if issubclass(cls, logging.Logger | asyncio.AbstractEventLoop) or cls.__module__ == "typing":
@@ -212,15 +217,15 @@ class _Walk:
             return [value._name_ or value._value_]
         if issubclass(cls, type | ModuleType | FunctionType | BuiltinFunctionType):
             return self._list_code_contents(value)
-        if cls in (MethodType, CellType):
+        if is_among(cls, (MethodType, CellType)):
             return gc.get_referents(value)
-        if cls in (MemberDescriptorType, GetSetDescriptorType):  # the values are in the instances
+        if is_among(cls, (MemberDescriptorType, GetSetDescriptorType)):  # the values are in the instances
             return []
         if cls is partial:
             return [value.func, value.args, value.keywords]
         if cls is threading.Condition:  # its other attributes are methods of the lock
             return [value._lock, len(value._waiters)]
-        if cls in (property, staticmethod, classmethod):
+        if is_among(cls, (property, staticmethod, classmethod)):
             return [value.fget if cls is property else value.__func__]
         if str(cls.__module__).startswith("dscheck."):  # a patched clock, or an argument
             return []
@@ -242,7 +247,7 @@ class _Walk:
         items = list(islice(base.__iter__(value), _MAX_ITEMS + 1)) if base else []
         if base not in (set, frozenset):
             return items
-        if all(type(item) in _ATOMS for item in items):
+        if all(is_among(type(item), _ATOMS) for item in items):
             return sorted(items, key=repr)
         self.is_complete = False  # the order depends on addresses
         return [len(items)]
@@ -284,26 +289,26 @@ def _list_lock_contents(lock: Any) -> list[object]:
     if isinstance(lock, PatchedLock):
         return []
     spare_permits = max(getattr(lock, "_value", 0) - 1, 0)
-    return [spare_permits, lock._cond if type(lock) in _SEMAPHORES else len(lock._waiters or ())]
+    return [spare_permits, lock._cond if is_among(type(lock), _SEMAPHORES) else len(lock._waiters or ())]
 
 
 def _is_plain_function(value: Any) -> bool:
     return type(value) is FunctionType and not (value.__closure__ or value.__defaults__ or vars(value))
 
 
-@lru_cache(maxsize=256)
+@cache_by_class
 def _has_named_attributes(cls: type) -> bool:
     """Return whether all code of a class is traced, so that each access to an attribute shows its name."""
-    modules = [str(base.__module__) for base in cls.__mro__ if base not in _TRANSPARENT]
+    modules = [str(base.__module__) for base in cls.__mro__ if not is_among(base, _TRANSPARENT)]
     packages = {module.partition(".")[0] for module in modules if module not in _MIXIN_MODULES}
     return bool(packages) and packages.isdisjoint({*sys.stdlib_module_names, *TEST_TOOLS})
 
 
-@lru_cache(maxsize=256)
+@cache_by_class
 def _is_transparent(cls: type) -> bool:
     """Return whether the items and attributes of an instance are all of its state."""
     return all(
-        base in _TRANSPARENT
+        is_among(base, _TRANSPARENT)
         or base.__module__ == "typing"
         or not (base.__flags__ & _IMMUTABLE_TYPE or type(vars(base).get("__new__")) is BuiltinFunctionType)
         for base in cls.__mro__

@@ -1,0 +1,316 @@
+"""Snapshots of results, which can be compared between runs although each run has its own objects.
+
+The snapshot of a value is a pair of its class name and its contents, so that True differs from 1. An object
+without `__eq__` is *opaque*, wherever it is in a result: it is compared by identity up to a renaming, and by
+its public data. That data may rightly differ between runs, so only some of it is compared; see `_read_data`.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections import ChainMap, Counter, deque
+from collections.abc import Callable, Hashable, Iterable, Mapping, MutableMapping, Sequence, Set
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import dataclass, fields, is_dataclass
+from enum import Enum
+from functools import cached_property, partial
+from itertools import islice
+from math import isnan
+from textwrap import shorten
+from types import NoneType, SimpleNamespace
+from typing import Any, Final, NamedTuple
+from weakref import ReferenceType
+
+from dscheck.common.lexicon.members import ID_WORDS, VOLATILE_WORDS
+from dscheck.testing.concurrency.objects.introspection import (
+    get_attributes,
+    is_among,
+    is_subclass,
+    is_under_test,
+)
+from dscheck.testing.concurrency.objects.object_graph import iter_parts
+
+_ATOMS: Final = (NoneType, bool, int, str, bytes, range)
+_IDS: Final = (int, str, bytes)
+_COLLECTIONS: Final[tuple[Any, ...]] = (list, tuple, deque, set, frozenset)
+_VOLATILE_TEXT: Final = re.compile(r"\d{4}|[0-9a-f]{8}|\d:\d\d|Thread|Task-")
+"""Addresses, random names, times of day and the names of threads."""
+_MAX_NUMBER: Final = 10_000
+"""A larger number may be an address, a hash, a time or random."""
+_MAX_DEPTH: Final = 80
+_MAX_DESCRIBED: Final = 20
+"""The text of a result shows the data of this many opaque objects."""
+
+
+@dataclass(frozen=True, eq=False)
+class Opaque:
+    """The snapshot of an object that is compared by identity, such as a connection or a lock."""
+
+    value: object
+    contents: Any = None
+    """A snapshot of its public data. None matches anything."""
+
+
+class Field(NamedTuple):
+    """The snapshot of an attribute of a result."""
+
+    name: str
+    """Such as `Statistics.waits`."""
+    value: Any
+
+
+@dataclass(frozen=True, eq=False)
+class CustomValue:
+    """A value that is compared by an `__eq__` of its own. It may be unhashable."""
+
+    value: object
+
+    def __eq__(self, other: object) -> bool:
+        with suppress(Exception):
+            return isinstance(other, CustomValue) and bool(self.value == other.value)
+        return False
+
+    def __hash__(self) -> int:
+        return 0
+
+
+def take_snapshot(value: Any) -> Any:
+    """Return an immutable, comparable copy of plain data."""
+    return ResultReader(None).read(value)
+
+
+class ResultReader:
+    """Reads one result.
+
+    Args:
+        instance: The object under test. Opaque objects that it still refers to are not read, because other
+            calls may be changing them.
+    """
+
+    def __init__(self, instance: object) -> None:
+        self.uncompared: set[str] = set()
+        """The classes and fields whose data is not in the snapshot."""
+        self._instance = instance
+        self._opaque: dict[int, object] = {}
+        """The opaque objects so far, by id. Each is read only once."""
+        self._path: list[int] = []
+        """The ids of the values that are being read, outermost first."""
+
+    @cached_property
+    def _shared(self) -> set[int]:
+        return set(map(id, iter_parts(self._instance)))
+
+    def read(self, value: Any) -> Any:
+        """Return the snapshot of a value."""
+        name = _name_class(value)
+        if is_among(type(value), _ATOMS):
+            return name, value
+        if isinstance(value, float):
+            return name, "nan" if isnan(value) else value  # NaN is not equal to itself
+        if id(value) in self._path:
+            return name, f"cycle to level {self._path.index(id(value))}"
+        snapshot = self._descend(value, type(value).__name__, partial(self._read_value, value, name))
+        return snapshot or Opaque(object())
+
+    def describe(self, value: object) -> str:
+        """Return the text of a value that has been read, with the data of the opaque objects in it."""
+        text = _represent(value)
+        for part in islice(self._opaque.values(), _MAX_DESCRIBED):
+            if (original := _represent(part)).endswith(">"):
+                data = () if id(part) in self._shared else _list_data(part)
+                shown = "".join(f" {name}={shorten(_represent(item), 200)}" for name, item in data)
+                head = f"<{type(part).__name__} {id(part):#x}" if " at 0x" in original else original[:-1]
+                text = text.replace(original, f"{head}{shown}>")
+        return text
+
+    def _descend(self, value: object, label: str, read: Callable[[], Any]) -> Any:
+        """Return the result of `read`, or None if the value is nested too deeply."""
+        if len(self._path) == _MAX_DEPTH:
+            self.uncompared.add(label)
+            return None
+        self._path.append(id(value))
+        try:
+            return read()
+        finally:
+            self._path.pop()
+
+    def _read_value(self, value: Any, name: str) -> Any:
+        cls = type(value)
+        if is_subclass(cls, Mapping):
+            return name, frozenset((self.read(key), self.read(item)) for key, item in value.items())
+        if is_subclass(cls, Set):
+            return name, frozenset(map(self.read, value))
+        if issubclass(cls, tuple) and hasattr(cls, "_asdict") and hasattr(cls, "_field_defaults"):
+            return name, self._read_fields(value, value._fields)
+        if is_subclass(cls, Sequence) and not issubclass(cls, str | bytes):
+            return name, tuple(map(self.read, value))
+        if is_dataclass(cls) and _defines_equality(cls):
+            return name, self._read_fields(value, [field.name for field in fields(value) if field.compare])
+        if cls is SimpleNamespace:
+            return name, self._read_fields(value, sorted(vars(value)))
+        if callable(value) and hasattr(value, "__qualname__"):  # it may be new in each call
+            return name, value.__qualname__
+        if issubclass(cls, ReferenceType):
+            return name, self.read(value())
+        if hasattr(cls, "tolist"):  # an array, whose == is elementwise
+            return name, self.read(value.tolist())
+        if issubclass(cls, Enum):
+            return name, value._name_ or self.read(value._value_)
+        if not _defines_equality(cls):
+            return Opaque(value, self._read_data(value, cls.__name__).contents)
+        return self._read_custom_value(value, name)
+
+    def _read_fields(self, value: object, names: Iterable[str]) -> tuple[Field, ...]:
+        owner = type(value).__name__
+        return tuple(Field(f"{owner}.{name}", self.read(getattr(value, name))) for name in names)
+
+    def _read_custom_value(self, value: object, name: str) -> Any:
+        """Use a class's own `__eq__`, unless that compares opaque objects, which differ in every run."""
+        inner = ResultReader(self._instance)
+        inner._path = self._path
+        for item in get_attributes(value).values() if is_under_test(type(value)) else ():
+            with suppress(Exception):
+                inner.read(item)
+        with suppress(Exception):
+            if inner._opaque and deepcopy(value, {key: object() for key in inner._opaque}) != value:
+                return Opaque(object(), self._read_parts(value, type(value).__name__))
+        return name, CustomValue(value if is_subclass(type(value), Hashable) else deepcopy(value))
+
+    def _read_data(self, value: Any, label: str) -> Opaque:
+        """Return the snapshot of an opaque object or of something in it, without its identity."""
+        cls = type(value)
+        if cls is str or cls is bytes:
+            is_stable = not _VOLATILE_TEXT.search(str(value))
+        else:
+            is_stable = (
+                abs(value) < _MAX_NUMBER if cls is int else is_among(cls, _ATOMS) or issubclass(cls, Enum)
+            )
+        if is_stable:
+            return Opaque(object(), self.read(value))
+        if id(value) in self._opaque or id(value) in self._path[:-1]:
+            return Opaque(object())
+        if not _defines_equality(cls):
+            self._opaque[id(value)] = value
+        if is_among(cls, _ATOMS) or (cls is not tuple and id(value) in self._shared):
+            self.uncompared.add(label)
+            return Opaque(object())
+        return Opaque(object(), self._descend(value, label, partial(self._read_parts, value, label)))
+
+    def _read_parts(self, value: Any, label: str) -> Any:
+        """Return the class, items and public attributes of a value, without running its code."""
+        cls, read = type(value), partial(self._read_data, label=label)
+        items: Any = None
+        if issubclass(cls, dict):
+            items = frozenset(self._read_entry(label, *entry) for entry in dict.items(value))
+        elif issubclass(cls, BaseException):
+            items = read(value.args)
+        elif base := next((base for base in _COLLECTIONS if issubclass(cls, base)), None):
+            items = (frozenset if base in (set, frozenset) else tuple)(map(read, base.__iter__(value)))
+        data = sorted(_list_data(value), key=lambda item: item[0])
+        if items is None and not data:
+            self.uncompared.add(label)
+        named = (Field(f"{cls.__name__}.{name}", self._read_named(cls.__name__, name, x)) for name, x in data)
+        return _name_class(value), items, *named
+
+    def _read_entry(self, label: str, key: Any, value: Any) -> tuple[Any, Opaque]:
+        snapshot = self._read_data(key, label)
+        if type(key) is not str:
+            item = self._read_data(value, label)
+        else:
+            item = Opaque(object()) if _is_volatile(key) else self._read_named(label, key, value)
+        return (is_among(type(key), _ATOMS) and snapshot.contents) or snapshot, item
+
+    def _read_named(self, owner: str, name: str, value: Any) -> Opaque:
+        label = f"{owner}.{name}"
+        if ID_WORDS.isdisjoint(name.lower().split("_")):
+            return self._read_data(value, label)
+        # An id is compared up to a renaming, like an opaque object. Interning makes equal ids one object.
+        is_plain = is_among(type(value), _IDS) and self._read_data(value, label).contents is not None
+        return Opaque(object(), Opaque(sys.intern(f"{label}={value!r}")) if is_plain else None)
+
+
+def _list_data(value: object) -> list[tuple[str, Any]]:
+    """Return the public attributes of an object, without those that may depend on how calls overlap."""
+    cls = type(value)
+    attributes = get_attributes(value) if is_under_test(cls) or cls is SimpleNamespace else {}
+    return [
+        (name, attributes[name])
+        for name in attributes
+        if (name[0] != "_" or isinstance(getattr(cls, name[1:], None), property)) and not _is_volatile(name)
+    ]
+
+
+def _is_volatile(name: str) -> bool:
+    return not VOLATILE_WORDS.isdisjoint(name.lower().split("_"))
+
+
+def _represent(value: object) -> str:
+    with suppress(Exception):
+        return repr(value)
+    return object.__repr__(value)
+
+
+def _name_class(value: object) -> str:
+    """Return the name of a value's class. The class itself is new in every run if the test defines it."""
+    return f"{type(value).__module__}.{type(value).__qualname__}"
+
+
+def _defines_equality(cls: type) -> bool:
+    return any("__eq__" in vars(base) for base in cls.__mro__[:-1])
+
+
+def are_equivalent(first: Sequence[Any], second: Sequence[Any]) -> bool:
+    """Return whether snapshots are equal up to a renaming of opaque objects, which differ in every run."""
+    return _unify(tuple(first), tuple(second), {})
+
+
+def pair_entries(left: frozenset[Any], right: frozenset[Any]) -> list[tuple[Any, Any]] | None:
+    """Return the entries of two snapshots of mappings in pairs, or None unless they have the same keys."""
+    if all(type(entry) is tuple and len(entry) == 2 for entry in left | right):
+        first, second = dict(left), dict(right)
+        if len(left) == len(first) == len(right) and first.keys() == second.keys():
+            return [((key, first[key]), (key, second[key])) for key in first]
+    return None
+
+
+_Renaming = MutableMapping[tuple[str, int], int]
+
+
+def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:
+    """Extend a bijection between opaque objects so that two snapshots are equal; False if there is none."""
+    pending, unordered = [(first, second)], []
+    while pending:
+        match pending.pop():
+            case left, right if left == right:
+                pass
+            case Opaque(left, first_data), Opaque(right, second_data):
+                image = renaming.setdefault(("left", id(left)), id(right))
+                preimage = renaming.setdefault(("right", id(right)), id(left))
+                if (image, preimage) != (id(right), id(left)) or _name_class(left) != _name_class(right):
+                    return False
+                if first_data is not None and second_data is not None:
+                    pending.append((first_data, second_data))
+            case tuple(left), tuple(right) if len(left) == len(right):
+                pending += zip(left, right, strict=True)
+            case frozenset(left), frozenset(right) if len(left) == len(right):
+                if (entries := pair_entries(left, right)) is None:
+                    unordered.append((left - right, right - left))
+                pending += entries or ()
+            case _:
+                return False
+    return all(_match_members(left, right, renaming) for left, right in unordered)
+
+
+def _match_members(left: frozenset[Any], right: frozenset[Any], renaming: _Renaming) -> bool:
+    """Return whether each member of a set has its own partner. Only a sole partner extends the renaming."""
+    partners = {
+        member: frozenset(other for other in right if _unify(member, other, ChainMap({}, renaming)))
+        for member in left
+    }
+    return (
+        right == frozenset().union(*partners.values())
+        and all(count <= len(group) for group, count in Counter(partners.values()).items())
+        and all(_unify(member, *group, renaming) for member, group in partners.items() if len(group) == 1)
+    )
