@@ -197,7 +197,7 @@ def test_a_full_cache_is_discarded_and_the_counts_go_on(direct, monkeypatch):
     gc.freeze()  # or each collection would scan the objects of all earlier tests
     monkeypatch.setattr(walks, "MAX_CACHE_BYTES", 1)
     monkeypatch.setattr(walks.WalkSystem, "walk", count_systems)
-    result = explore(Log, walks=60, length=5, coverage=True, direct=direct)
+    result = explore(Log, walks=60, length=5, coverage=True, direct=direct, workers=1)
     assert len(alive) == 4
     assert alive == sorted(alive, reverse=True)
     assert (result.stop, result.walks, result.transitions) == ("walks", 60, 300)

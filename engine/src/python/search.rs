@@ -10,7 +10,7 @@ use pyo3::exceptions::{PyKeyboardInterrupt, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 
 use super::cluster::make_transport;
-use super::host::{PythonHost, python_error};
+use super::host::{PythonHost, python_error, to_search_error};
 use super::liveness::{self, LivenessReport, Scope};
 use super::rules::Rules;
 use crate::model::search::{
@@ -298,7 +298,7 @@ impl Search {
     }
 
     #[pyo3(signature = (*, walks, length, seed, first = 0, guided = false, liveness = Vec::new(),
-                        max_cache_bytes = None, seconds = None, memory = None, deadlock = false,
+                        max_cache_bytes = None, should_stop = None, seconds = None, memory = None, deadlock = false,
                         pool = None, progress = None, pause = 0.2))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn walks(
@@ -311,6 +311,7 @@ impl Search {
         guided: bool,
         liveness: Vec<liveness::Question>,
         max_cache_bytes: Option<u64>,
+        should_stop: Option<Py<PyAny>>,
         seconds: Option<f64>,
         memory: Option<u64>,
         deadlock: bool,
@@ -329,8 +330,15 @@ impl Search {
             let random_walks =
                 RandomWalks { initial, length, seed, is_guided: guided, liveness, ..RandomWalks::default() };
             let cluster = pool.map(|pool| DistributedWalks::new(make_transport(pool)));
-            let report =
-                random_walks.run(session, first..walks, max_cache_bytes.unwrap_or(u64::MAX), cluster);
+            let should_stop = |steps: u64, states: u64| {
+                let Some(callback) = &should_stop else { return Ok(false) };
+                Python::attach(|py| {
+                    let result = callback.call1(py, (steps, states)).and_then(|result| result.is_truthy(py));
+                    result.map_err(|error| to_search_error(py, error))
+                })
+            };
+            let max_cache_bytes = max_cache_bytes.unwrap_or(u64::MAX);
+            let report = random_walks.run(session, first..walks, max_cache_bytes, &should_stop, cluster);
             Ok((None, report?))
         })
     }

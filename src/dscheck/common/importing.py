@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_ON_DEMAND: Final = "bz2 decimal difflib fractions graphlib heapq html lzma numbers queue shutil zlib"
+_ON_DEMAND: Final = (
+    "array bz2 concurrent decimal difflib fractions graphlib heapq html logging lzma mmap multiprocessing "
+    "numbers pickle queue select selectors shutil socket string struct subprocess tempfile zlib"
+)
 """Standard modules that dscheck may first import after a user's file, to keep start-up fast."""
 
 

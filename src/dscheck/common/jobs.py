@@ -1,4 +1,4 @@
-"""The jobs of `mutate`, `sweep` and `simulate`: their pool, and the user's files that a cluster needs.
+"""The jobs of `mutate`, `sweep`, `simulate` and walks: their pool, and the user's files for a cluster.
 
 `Pool.run` schedules the jobs. Its workers are forked processes if a job computes in Python, and threads if a
 job only waits for another process or machine.
@@ -14,7 +14,7 @@ import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
@@ -100,6 +100,8 @@ class ProcessPool(Pool[Job, Result]):
 
     If a process dies, `on_crash(job, exit_status)` is the result of its job, and the other jobs go on.
     Each process first calls `on_start` with an index below `size` that no other living process has.
+    `on_wait` is called before each result. Its argument waits for one up to some seconds, and returns whether
+    there is one. `fork_lock` is a reentrant lock on data that the processes must inherit in one piece.
     """
 
     def __init__(
@@ -108,9 +110,12 @@ class ProcessPool(Pool[Job, Result]):
         size: int,
         on_crash: Callable[[Job, int | None], Result],
         on_start: Callable[[int], None] = lambda _: None,
+        on_wait: Callable[[Callable[[float], bool]], None] = lambda _: None,
+        fork_lock: AbstractContextManager[object] | None = None,
     ) -> None:
         super().__init__(function, size)
-        self._on_crash, self._on_start = on_crash, on_start
+        self._on_crash, self._on_start, self._on_wait = on_crash, on_start, on_wait
+        self._fork_lock = fork_lock or nullcontext()
         self._indices: dict[Connection, int] = {}
         self._processes: dict[Connection, BaseProcess] = {}
         self._running: dict[Connection, Job] = {}
@@ -123,6 +128,7 @@ class ProcessPool(Pool[Job, Result]):
             connection.send(job)
 
     def _receive(self) -> Result:
+        self._on_wait(lambda seconds: bool(wait(list(self._running), seconds)))
         connection = cast(Connection, wait(list(self._running))[0])
         job = self._running.pop(connection)
         try:
@@ -148,7 +154,7 @@ class ProcessPool(Pool[Job, Result]):
         previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
             # Python warns of a fork with threads, but the child needs no lock that one of them could hold.
-            with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            with self._fork_lock, warnings.catch_warnings(action="ignore", category=DeprecationWarning):
                 process.start()
             self._processes[parent_end] = process
         finally:

@@ -90,10 +90,11 @@ class Exploration:
         workers: int,
         checkpoint: Checkpoint | None,
         pool: WorkerPool | None,
-        earlier_walks: Result | None = None,
+        walks: range = range(0),
+        is_first_part: bool = False,
     ) -> None:
-        """`earlier_walks` are the random walks to continue, which stopped because their cache was full."""
-        self._earlier_walks = earlier_walks
+        """`walks` are the numbers of the random walks to take, which are a part of those requested."""
+        self._walks, self._is_first_part = walks, is_first_part
         self._budget = budget
         self._seconds = request.time and max(request.time - budget.elapsed(), _MIN_SECONDS)
         share = 1.0 if request.audit == "none" else 1.0 - AUDIT_TIME_SHARE
@@ -205,8 +206,6 @@ class Exploration:
             stop = stop or reached.limit
         except KeyboardInterrupt:
             stop = stop or self._budget.resolve_stop("interrupted")
-        if report is None and self._earlier_walks is not None:
-            return replace(self._earlier_walks, stop=stop, seconds=self._budget.elapsed())
         if isinstance(report, Report) and report.liveness is not None:
             from dscheck.checker.search.walks import explain_liveness_violation
 
@@ -253,9 +252,8 @@ class Exploration:
 
             return SymbolicSearch(self._system, request).run(seconds, request.memory, progress)
         if request.walks is not None:
-            first = 0 if self._earlier_walks is None else self._earlier_walks.walks or 0
             return cast("WalkSystem", self._system).walk(
-                self._search, request, first, seconds, self._pool, progress
+                self._search, request, self._walks, self._is_first_part, seconds, self._pool, progress
             )
         if self._refutable_formulas:
             return self._search_with_prefix_checks(progress)
@@ -461,11 +459,7 @@ class Exploration:
                 counts=dict.fromkeys(system.counted),
                 trace_unminimized=is_unminimized or report.is_unshortened,
             )
-        if self._earlier_walks is not None:
-            from dscheck.checker.search.walks import add_earlier_walks
-
-            result = add_earlier_walks(result, self._earlier_walks)
-        return _add_verdict(system, result, self._view_doubt)
+        return add_verdict(system, result, self._view_doubt)
 
     def _build_graph(self, report: Report | SymbolicReport) -> StateGraph | None:
         """Return the state graph, if the search has kept one."""
@@ -534,7 +528,7 @@ def _count_states(system: System, report: Report | SymbolicReport) -> dict[str, 
     return dict(zip(system.counted, counts, strict=False))
 
 
-def _add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Result:
+def add_verdict(system: System, result: Result, view_doubt: Doubt | None) -> Result:
     """Add the account, and the verdict that follows from it or from the finding."""
     account = build_account(system, result)
     if view_doubt is not None:

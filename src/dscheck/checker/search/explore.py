@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
@@ -41,6 +40,7 @@ from dscheck.common.options import from_arguments
 from dscheck.common.resources import collect_garbage_rarely, default_workers
 
 if TYPE_CHECKING:
+    from dscheck.checker.search.walk_parts import DividedWalks
     from dscheck.checker.search.worker_pool import WorkerPool
 
 _RESERVED: Final = [
@@ -114,7 +114,8 @@ def explore(
         time: stop, undecided, after this many seconds, including the audit, and the set-up of a model that
             is given by name or class.
         memory: stop, undecided, before the process exceeds this many bytes. Default: 80 % of the available.
-        workers: threads, or processes on a cluster. Default: one per core. Results do not depend on it.
+        workers: threads, or processes on a cluster and for walks that are bound by Python. Default: one per
+            core. Results do not depend on it.
         walks: take this many random walks instead of searching exhaustively. To walk for a given `time`,
             pass a number that is out of reach, such as ``10**15``.
         length: the maximum number of steps of a random walk.
@@ -255,19 +256,21 @@ class _Search:
     def _run_engine(self, model: Model, request: Request, progress: Progress | None) -> Result:
         """Search with one engine. If an advisory property fails, search again without it.
 
-        A model that applies `is` to values is searched again without direct runs. Random walks that have
-        filled their cache go on with an empty one.
+        A model that applies `is` to values is searched again without direct runs.
         """
         with self._open_checkpoint(model, request) as checkpoint:
             model = checkpoint.model if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
             budget = self._start_budget(request)
-            earlier_walks = None
             while True:
                 current = omit_properties(model, request, failed)
-                exploration = Exploration(
-                    model, current, budget, self._threads, checkpoint, self._pool, earlier_walks
-                )
+                exploration: Exploration | DividedWalks
+                if request.walks is None:
+                    exploration = Exploration(model, current, budget, self._threads, checkpoint, self._pool)
+                else:
+                    from dscheck.checker.search.walk_parts import DividedWalks
+
+                    exploration = DividedWalks(model, current, budget, self._threads, self._pool)
                 result = _run_with_fitting_copies(exploration, checkpoint, progress)
                 if result is None:
                     assert checkpoint is not None
@@ -276,14 +279,7 @@ class _Search:
                 if exploration.needs_tracked_runs:
                     request = replace(request, direct="off")
                 elif (name := find_failed(model, request, result.finding)) is not None:
-                    failed, earlier_walks = [*failed, name], None
-                elif request.walks is not None and result.stop == "states":
-                    earlier_walks = result
-                    del exploration
-                    # The collector cannot see the references of the engine's search, so the first pass
-                    # frees that, and the second one the cache.
-                    gc.collect()
-                    gc.collect()
+                    failed = [*failed, name]
                 else:
                     return replace(result, failed_advisory=tuple(failed))
                 if checkpoint is not None:
@@ -298,7 +294,7 @@ class _Search:
 
 
 def _run_with_fitting_copies(
-    exploration: Exploration, checkpoint: Checkpoint | None, progress: Progress | None
+    exploration: Exploration | DividedWalks, checkpoint: Checkpoint | None, progress: Progress | None
 ) -> Result | None:
     """Run a search with the kind of copies of nodes that its checkpoint needs. None means to try again."""
     if checkpoint is None:

@@ -11,7 +11,6 @@ from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.properties import LIVENESS, NEED_FAIRNESS, TEMPORAL
 from dscheck.checker.rules.instances import STEPS, UNFAIR, Instance
 from dscheck.checker.rules.system import System
-from dscheck.checker.search.diagnostics.coverage import cover_actions
 from dscheck.checker.search.temporal.automata import number_propositions
 from dscheck.checker.search.temporal.formulas import build_question
 from dscheck.checker.search.temporal.liveness import LivenessResult
@@ -23,11 +22,14 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.search.request import Request
-    from dscheck.checker.search.result import Result
     from dscheck.checker.search.worker_pool import WorkerPool
 
 MAX_CACHE_BYTES: Final = 256 << 20
 """Once the values, footprints and direct results take about this much memory, walks go on without them."""
+MIN_DIRECT_RUNS: Final = 250_000
+"""Before this many direct runs, which take about a second, walks are not considered bound by Python."""
+_MAX_STEPS_PER_STATE: Final = 8
+"""If fewer steps than one in this many reach a new state, the cache pays."""
 
 
 class WalkSystem(System):
@@ -45,31 +47,36 @@ class WalkSystem(System):
         self,
         search: Search,
         request: Request,
-        first: int,
+        numbers: range,
+        is_first_part: bool,
         seconds: float | None,
         pool: WorkerPool | None,
         progress: Callable[[dict[str, int]], None] | None,
     ) -> Report:
-        """Take the walks of a request from number `first` on. If the cache is full, stop with "states"."""
-        assert request.walks is not None
+        """Take walks. Stop with "states" if the cache is full, or if the first part is bound by Python."""
         self._start_describing()
         formulas = {tree: build_question(self, tree, bounded=False) for tree in self.trees(TEMPORAL)}
         return search.walks(
-            walks=request.walks,
+            walks=numbers.stop,
             length=request.length,
             seed=request.seed,
-            first=first,
+            first=numbers.start,
             guided=True,
             liveness=[
                 formulas.get(tree) or (tree, self.instances[tree].kind) for tree in self.trees(*LIVENESS)
             ],
             max_cache_bytes=MAX_CACHE_BYTES,
+            should_stop=self._is_bound_by_python if is_first_part else None,
             seconds=seconds,
             memory=request.memory,
             deadlock=request.deadlock,
             pool=pool,
             progress=progress,
         )
+
+    def _is_bound_by_python(self, steps: int, states: int) -> bool:
+        direct_runs = sum(method.direct_runs for method in self.direct.policy.methods.values())
+        return direct_runs >= max(MIN_DIRECT_RUNS, steps) and states * _MAX_STEPS_PER_STATE >= steps
 
     def _start_describing(self) -> None:
         self._step_tests = [_number_step_tests(self.instances[tree]) for tree in self.trees(*LIVENESS)]
@@ -128,36 +135,3 @@ def explain_liveness_violation(system: System, report: Report) -> LivenessResult
         path, loop = complete_prefix(system, tree, path)
     finding = explain_liveness(system, tree, path, loop, uses_view=False)
     return LivenessResult("violation", (), finding, replace(build_trace(system, path), loop=loop))
-
-
-def add_earlier_walks(result: Result, earlier: Result) -> Result:
-    """Add the counts of the walks that were taken before the cache was discarded.
-
-    The two parts number their values differently, so their states cannot be compared. The larger count of
-    states is a lower bound.
-    """
-    names = {**earlier.actions, **result.actions}
-    actions = {name: (earlier.actions.get(name) or 0) + (result.actions.get(name) or 0) for name in names}
-    return replace(
-        result,
-        walks=(earlier.walks or 0) + (result.walks or 0),
-        states=max(earlier.states, result.states),
-        states_accuracy="lower bound",
-        transitions=(earlier.transitions or 0) + (result.transitions or 0),
-        depth=max(earlier.depth or 0, result.depth or 0),
-        pruned=earlier.pruned + result.pruned,
-        terminal_states=(earlier.terminal_states or 0) + (result.terminal_states or 0),
-        actions=actions,
-        coverage=result.coverage and cover_actions(actions),
-        goals=tuple(
-            old if old.reached else new for old, new in zip(earlier.goals, result.goals, strict=True)
-        ),
-        vacuous=tuple(entry for entry in result.vacuous if entry in earlier.vacuous),
-        mistakes=result.mistakes
-        if result.finding
-        else tuple(dict.fromkeys(earlier.mistakes + result.mistakes)),
-        stored_copies=tuple(sorted({*earlier.stored_copies, *result.stored_copies})),
-        python_calls=earlier.python_calls + result.python_calls,
-        python_seconds=earlier.python_seconds + result.python_seconds,
-        audited=earlier.audited + result.audited,
-    )

@@ -54,11 +54,15 @@ pub struct RandomWalks {
     pub longest_walk: Option<usize>,
 }
 
+/// Decides after a generation, from the steps and distinct states so far, whether to stop with `States`.
+pub type StopRule<'a> = &'a dyn Fn(u64, u64) -> Result<bool, SearchError>;
+
 /// The state of a run of walks.
-struct Simulation {
+struct Simulation<'a> {
     walks: RandomWalks,
     cluster: Option<DistributedWalks>,
     max_cache_bytes: u64,
+    should_stop: StopRule<'a>,
     summary: Summary,
     goals: Vec<(u32, i64)>,
     counterexample: Option<Counterexample>,
@@ -72,11 +76,19 @@ impl RandomWalks {
         session: &mut Session,
         numbers: Range<u64>,
         max_cache_bytes: u64,
+        should_stop: StopRule,
         cluster: Option<DistributedWalks>,
     ) -> Result<Report, Box<dyn Error + Send + Sync>> {
         let (summary, goals) = (Summary::default(), Vec::new());
-        let mut simulation =
-            Simulation { walks: self, cluster, max_cache_bytes, summary, goals, counterexample: None };
+        let mut simulation = Simulation {
+            walks: self,
+            cluster,
+            max_cache_bytes,
+            should_stop,
+            summary,
+            goals,
+            counterexample: None,
+        };
         let stop = match simulation.run(session, numbers) {
             Ok(()) => Termination::Walks,
             Err(SearchError::Stop(stop)) => stop,
@@ -149,7 +161,7 @@ impl RandomWalks {
     }
 }
 
-impl Simulation {
+impl Simulation<'_> {
     fn run(&mut self, session: &mut Session, numbers: Range<u64>) -> Result<(), SearchError> {
         let batch_walks =
             (BATCH_STEPS / self.walks.length.max(1) as u64).clamp(MIN_BATCH_WALKS, MAX_BATCH_WALKS);
@@ -184,6 +196,11 @@ impl Simulation {
             self.summary.discoveries.clear();
             self.walks.longest_walk = Some(self.summary.depth as usize);
             start = end;
+            if start < numbers.end
+                && (self.should_stop)(self.summary.tally.transitions, self.summary.states.estimate())?
+            {
+                return Err(SearchError::Stop(Termination::States));
+            }
         }
         Ok(())
     }

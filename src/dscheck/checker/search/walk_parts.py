@@ -1,0 +1,346 @@
+"""Divides random walks into parts, which forked processes can take at the same time.
+
+The first part goes on for as long as its cache pays: until the cache is full, or most states still need
+Python. The remaining walks are then divided. Each further part starts with an empty cache, so its result
+depends only on the numbers of its walks. The sizes come from counts, and the results are added in order. So
+the total is the same for any number of processes.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
+from itertools import count
+from mmap import mmap
+from typing import TYPE_CHECKING, Final
+
+from dscheck._engine import resident_bytes
+from dscheck.checker.rules.profiler import MethodCost
+from dscheck.checker.rules.system import System
+from dscheck.checker.search import walks
+from dscheck.checker.search.diagnostics.coverage import cover_actions
+from dscheck.checker.search.diagnostics.profile import Counters
+from dscheck.checker.search.exploration import Exploration, add_verdict
+from dscheck.common.errors import DscheckError, HiddenState, ModelError
+from dscheck.common.limits import Budget, LimitReached, Progress
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+    from dscheck.checker.search.request import Request
+    from dscheck.checker.search.result import Result
+    from dscheck.checker.search.worker_pool import WorkerPool
+
+_CACHES_PER_PROCESS: Final = 2
+"""A process is started only if there is memory for this many full caches."""
+_PROGRESS_SECONDS: Final = 0.2
+_GRACE_SECONDS: Final = 3.0
+"""After Ctrl-C, the time that a process has to report its walks."""
+_SUMMED: Final = ("walks", "transitions", "python_calls")
+_COUNTERS: Final = (*_SUMMED, "states", "depth")
+
+
+@dataclass(frozen=True, slots=True)
+class _Part:
+    """The outcome of a range of walks."""
+
+    numbers: range
+    result: Result | None
+    """None if its process has died, or the model has raised `error`."""
+    needs_tracked_runs: bool = False
+    error: DscheckError | None = None
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the later parts do not count."""
+        return self.result is None or self.result.finding is not None or self.needs_tracked_runs
+
+
+class DividedWalks:
+    """All walks of a request. It is used like an `Exploration`."""
+
+    def __init__(
+        self, model: Model, request: Request, budget: Budget, workers: int, pool: WorkerPool | None
+    ) -> None:
+        assert request.walks is not None
+        self._model, self._request, self._budget = model, request, budget
+        self._workers, self._pool = workers, pool
+        self._numbers = range(request.walks)
+        self._progress: Progress | None = None
+        self._finished: dict[str, float] = dict.fromkeys(_COUNTERS, 0)
+        """The counters of the explorations that this process has finished."""
+        self._slowest = ""
+        self._interruption = ""
+        """The reason for a KeyboardInterrupt outside of an exploration."""
+        self.needs_tracked_runs = False
+
+    def run(self, progress: Progress | None) -> Result:
+        """Take the walks, and return their total."""
+        self._progress = progress
+        first = self._explore(self._numbers, is_first=True)
+        total, self.needs_tracked_runs = first.result, first.needs_tracked_runs
+        assert total is not None
+        if total.stop != "states" or first.is_final:
+            return total
+        parts: list[_Part] = []
+        try:
+            self._take_parts(total.walks or 1, parts)
+        except KeyboardInterrupt as interrupt:
+            self._interruption = _name_stop(interrupt)
+        total = replace(total, stop="walks")
+        for part in sorted(parts, key=_position):
+            if part.error is not None:
+                raise part.error
+            if part.result is None:  # the walks were interrupted before it could be repeated
+                continue
+            total, self.needs_tracked_runs = _add(total, part.result), part.needs_tracked_runs
+            if part.is_final:
+                break
+        if total.finding is None and self._interruption:
+            total = replace(total, stop=self._interruption)
+        total = replace(total, request=self._request)
+        total = add_verdict(System(self._model, properties=self._request.properties), total, None)
+        return replace(total, seconds=self._budget.elapsed())
+
+    # -- in one process
+
+    def _explore(self, numbers: range, *, is_first: bool = False) -> _Part:
+        """Take walks with one cache. If that no longer pays, stop with "states"."""
+        exploration = Exploration(
+            self._model, self._request, self._budget, self._workers, None, self._pool, numbers, is_first
+        )
+        result = exploration.run(self._progress and self._report)
+        counters = {name: getattr(result, name) or 0 for name in _COUNTERS}
+        self._finished = _add_counters([self._finished, counters])
+        return _Part(numbers, result, exploration.needs_tracked_runs)
+
+    def _report(self, counters: Mapping[str, float]) -> None:
+        assert self._progress is not None
+        self._slowest = getattr(counters, "slowest", "")
+        self._progress(Counters({**counters, **_add_counters([self._finished, counters])}, self._slowest))
+
+    def _take_part(self, numbers: range) -> _Part:
+        """Take walks with an empty cache, and with another one whenever that is full."""
+        total = None
+        while True:
+            _free_cache()
+            part = self._explore(numbers[total.walks :] if total is not None else numbers)
+            assert part.result is not None
+            total = part.result if total is None else _add(replace(total, stop="walks"), part.result)
+            if total.stop != "states" or part.is_final:
+                return _Part(numbers, total, part.needs_tracked_runs)
+
+    def _take_parts(self, first_size: int, parts: list[_Part]) -> None:
+        """Append the parts, up to the first that is final or has reached a limit."""
+        from dscheck.common.jobs import can_fork  # slow to import
+
+        _free_cache()
+        ranges = _divide(self._numbers, first_size)
+        processes = self._count_processes() if self._pool is None and can_fork() else 1
+        if processes > 1:
+            self._take_in_processes(ranges, parts, processes)
+            failed = next((part for part in sorted(parts, key=_position) if part.is_final), None)
+            if failed is None or failed.result is not None or self._interruption:
+                return
+            # In this process, an error has its traceback, and there may be more memory.
+            parts[:] = [part for part in parts if _position(part) < _position(failed)]
+            if failed.error is not None:
+                parts.append(failed)  # in case that a limit prevents the repetition
+                self._take_part(failed.numbers)
+                return
+            ranges = (one for one in _divide(self._numbers, first_size) if one.start >= _position(failed))
+        for numbers in ranges:
+            parts.append(self._take_part(numbers))
+            if _ends_walks(parts[-1]):
+                return
+
+    # -- in several processes
+
+    def _count_processes(self) -> int:
+        if self._request.memory is None:
+            return self._workers
+        free = self._request.memory - (resident_bytes() or 0)
+        return min(self._workers, free // (_CACHES_PER_PROCESS * walks.MAX_CACHE_BYTES))
+
+    def _take_in_processes(self, ranges: Iterator[range], parts: list[_Part], processes: int) -> None:
+        from dscheck.common.jobs import ProcessPool
+
+        board, started = _Board(processes), list[range]()
+
+        def list_jobs() -> Iterator[range]:
+            for numbers in ranges:
+                if board.should_stop or any(map(_ends_walks, parts)):
+                    return
+                started.append(numbers)
+                yield numbers
+
+        pool: ProcessPool[range, _Part] = ProcessPool(
+            self._take_part_in_child,
+            processes,
+            on_crash=lambda numbers, _: _Part(numbers, None),
+            on_start=lambda index: self._become_child(board, index, processes),
+            on_wait=lambda is_ready: self._wait(board, is_ready),
+            fork_lock=self._model.layout.lock,
+        )
+        with closing(pool.run(list_jobs())) as finished:
+            for part in finished:
+                parts.append(part)
+                if part.result is not None and part.result.stop == "memory":
+                    board.should_stop, self._interruption = True, "memory"
+                if _is_decided(started, parts):
+                    break
+
+    def _become_child(self, board: _Board, index: int, processes: int) -> None:
+        """Take a share of the cores and the memory, and send the progress to the parent."""
+
+        def report(counters: Mapping[str, float]) -> None:
+            board.write(index, counters)
+            if board.should_stop:
+                raise KeyboardInterrupt
+
+        self._progress, self._finished = report, dict.fromkeys(_COUNTERS, 0)
+        self._workers //= processes
+        if self._request.memory is not None:
+            inherited = resident_bytes() or 0
+            share = max(self._request.memory - inherited, 0) // processes
+            self._request = replace(self._request, memory=inherited + share)
+
+    def _take_part_in_child(self, numbers: range) -> _Part:
+        """Return a part that can be pickled, whatever the model's error holds."""
+        try:
+            return self._take_part(numbers)
+        except DscheckError as error:
+            cls = HiddenState if isinstance(error, HiddenState) else ModelError
+            return _Part(numbers, None, error=cls(str(error)))
+
+    def _wait(self, board: _Board, is_ready: Callable[[float], bool]) -> None:
+        """Report the progress until a part is ready. After Ctrl-C, the processes end their parts early."""
+        try:
+            while not board.should_stop and not is_ready(_PROGRESS_SECONDS):
+                if self._progress is not None:
+                    counters = _add_counters([self._finished, *board.read()])
+                    counters |= {"frontier": 0, "bytes": 0, "seconds": self._budget.elapsed()}
+                    self._progress(Counters(counters, self._slowest))
+        except KeyboardInterrupt as interrupt:
+            board.should_stop, self._interruption = True, _name_stop(interrupt)
+        if board.should_stop and not is_ready(_GRACE_SECONDS):
+            raise (
+                KeyboardInterrupt if self._interruption == "interrupted" else LimitReached(self._interruption)
+            )
+
+
+class _Board:
+    """Memory that the processes share: the counters of each, and the request to stop."""
+
+    def __init__(self, processes: int) -> None:
+        self._cells = memoryview(mmap(-1, 8 * (processes * len(_COUNTERS) + 1))).cast("q")
+
+    @property
+    def should_stop(self) -> bool:
+        return bool(self._cells[-1])
+
+    @should_stop.setter
+    def should_stop(self, value: bool) -> None:
+        self._cells[-1] = value
+
+    def write(self, process: int, counters: Mapping[str, float]) -> None:
+        for position, name in enumerate(_COUNTERS, process * len(_COUNTERS)):
+            self._cells[position] = int(counters[name])
+
+    def read(self) -> Iterator[dict[str, int]]:
+        for start in range(0, len(self._cells) - 1, len(_COUNTERS)):
+            yield dict(zip(_COUNTERS, self._cells[start:], strict=False))
+
+
+def _divide(numbers: range, first_size: int) -> Iterator[range]:
+    """Yield the parts after the first. They grow, so that filling an empty cache matters less and less."""
+    start = first_size
+    for factor in count(1):
+        if start >= numbers.stop:
+            return
+        yield numbers[start : start + factor * first_size]
+        start += factor * first_size
+
+
+def _position(part: _Part) -> int:
+    return part.numbers.start
+
+
+def _ends_walks(part: _Part) -> bool:
+    return part.is_final or (part.result is not None and part.result.stop != "walks")
+
+
+def _is_decided(started: Sequence[range], parts: Sequence[_Part]) -> bool:
+    """Return whether a part is final, and all parts before it have finished."""
+    finished = {part.numbers: part for part in parts}
+    for numbers in started:
+        if numbers not in finished or finished[numbers].is_final:
+            return numbers in finished
+    return False
+
+
+def _free_cache() -> None:
+    """The collector cannot see the references of the engine's search, so only the second pass frees all."""
+    gc.collect()
+    gc.collect()
+
+
+def _name_stop(interrupt: KeyboardInterrupt) -> str:
+    return interrupt.limit if isinstance(interrupt, LimitReached) else "interrupted"
+
+
+def _add_counters(terms: Sequence[Mapping[str, float]]) -> dict[str, float]:
+    return {name: (sum if name in _SUMMED else max)(term[name] for term in terms) for name in _COUNTERS}
+
+
+def _add(earlier: Result, result: Result) -> Result:
+    """Add the results of two ranges of walks.
+
+    They number their values differently, so their states cannot be compared. The larger count of states is a
+    lower bound.
+    """
+    stop = result.stop if earlier.stop == "walks" or result.finding is not None else earlier.stop
+    if result.walks is None:  # a limit was reached before its first walk
+        return replace(earlier, stop=stop)
+    names = {**earlier.actions, **result.actions}
+    actions = {name: (earlier.actions.get(name) or 0) + (result.actions.get(name) or 0) for name in names}
+    return replace(
+        result,
+        stop=stop,
+        walks=(earlier.walks or 0) + result.walks,
+        states=max(earlier.states, result.states),
+        states_accuracy="lower bound",
+        transitions=(earlier.transitions or 0) + (result.transitions or 0),
+        depth=max(earlier.depth or 0, result.depth or 0),
+        pruned=earlier.pruned + result.pruned,
+        terminal_states=(earlier.terminal_states or 0) + (result.terminal_states or 0),
+        actions=actions,
+        coverage=result.coverage and cover_actions(actions),
+        goals=tuple(
+            old if old.reached else new for old, new in zip(earlier.goals, result.goals, strict=True)
+        ),
+        vacuous=tuple(entry for entry in result.vacuous if entry in earlier.vacuous),
+        mistakes=tuple(dict.fromkeys((() if result.finding else earlier.mistakes) + result.mistakes)),
+        stored_copies=tuple(sorted({*earlier.stored_copies, *result.stored_copies})),
+        python_calls=earlier.python_calls + result.python_calls,
+        python_seconds=earlier.python_seconds + result.python_seconds,
+        profile=_add_costs([*earlier.profile, *result.profile]),
+        audited=earlier.audited + result.audited,
+        audit_is_complete=earlier.audit_is_complete and result.audit_is_complete,
+    )
+
+
+def _add_costs(costs: Sequence[MethodCost]) -> tuple[MethodCost, ...]:
+    """Return one cost for each method, largest first."""
+    totals: dict[str, MethodCost] = {}
+    for cost in costs:
+        if (earlier := totals.get(cost.name)) is not None:
+            cost = replace(
+                earlier,
+                seconds=earlier.seconds + cost.seconds,
+                tracked_runs=earlier.tracked_runs + cost.tracked_runs,
+                direct_runs=earlier.direct_runs + cost.direct_runs,
+            )
+        totals[cost.name] = cost
+    return tuple(sorted(totals.values(), key=lambda cost: -cost.seconds))
