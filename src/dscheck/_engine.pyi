@@ -192,6 +192,20 @@ class DirectExecutor(Protocol):
     def list_disabled(self, tree: int, offset: int, /) -> list[int]: ...
     def finish(self, tree: int, result: Any, error: BaseException | None, /) -> DirectReply: ...
 
+class NodeBase:
+    """An object that equals only itself, and is hashed and ordered by its attribute `_rank`.
+
+    Unlike the address, that gives sets the same order in every process.
+    """
+
+    def __hash__(self) -> int: ...
+    def __eq__(self, other: object, /) -> bool: ...
+    def __ne__(self, other: object, /) -> bool: ...
+    def __lt__(self, other: NodeBase, /) -> bool: ...
+    def __le__(self, other: NodeBase, /) -> bool: ...
+    def __gt__(self, other: NodeBase, /) -> bool: ...
+    def __ge__(self, other: NodeBase, /) -> bool: ...
+
 @final
 class Dispatcher:
     """Runs instances on the current state of a codec."""
@@ -200,13 +214,14 @@ class Dispatcher:
         cls,
         codec: SlotCodec,
         state: object,
-        written: dict[Any, Any],
         raised: list[BaseException],
         disabled_class: type[BaseException],
+        failed_guard_class: type[int],
     ) -> Self:
-        """A run logs its writes in `written`, and the notation's exceptions in `raised`.
+        """A run logs its writes and assignments in `state`, a `PlainState`, and exceptions in `raised`.
 
-        If it has any other effect, it sets `state.needs_finish`.
+        If it has any other effect, it sets `state.needs_finish`. A step that fails a guard raises
+        `disabled_class`, or returns the guard's bytecode offset as a `failed_guard_class`.
         """
     def run(self, executor: DirectExecutor, trees: Iterable[int], replies: list[DirectReply], /) -> None:
         """Append the reply of each tree.
@@ -225,11 +240,13 @@ class SlotCodec:
         numbers: list[int],
         describe: Callable[[type], tuple[str, list[str]]],
         key: Callable[[Any], object],
+        merges_items: bool,
     ) -> Self:
         """`numbers` is an empty list, in which the codec keeps the current state.
 
         `describe` gives the way to read the instances of a class, all of which must be valid values if their
         parts are: ("identity", []), ("tuple", []), ("dict", caches), ("slots", names), or ("", []) for none.
+        With `merges_items`, the equal items of all new tuples and lists are one object.
         """
     def add_slot(
         self,
@@ -426,6 +443,7 @@ class Search:
         guided: bool = False,
         liveness: list[tuple[int, str] | FormulaQuestion] = ...,
         max_cache_bytes: int | None = None,
+        should_stop: Callable[[int, int], bool] | None = None,
         seconds: float | None = None,
         memory: int | None = None,
         deadlock: bool = False,
@@ -440,6 +458,7 @@ class Search:
                 Every tree needs `Rules.describe_next_tree`. Otherwise, steps are chosen uniformly.
             liveness: The properties that guided walks check, as for `check_liveness`.
             max_cache_bytes: Stop with "states" once the learned rules take about this much memory.
+            should_stop: Gets the steps and distinct states after each generation; True stops with "states".
         """
     def check_liveness(
         self,

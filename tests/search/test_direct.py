@@ -43,6 +43,7 @@ from dscheck import (
 )
 from dscheck.checker.rules import slot
 from dscheck.checker.rules.direct import policy
+from dscheck.checker.rules.direct.returned_guards import FailedGuard, return_from_guards
 from dscheck.checker.search.reduction import symmetry
 from dscheck.common.cluster import Cluster
 from notation.test_plain_state import list_similar_values
@@ -277,9 +278,29 @@ def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
     self.value = a, b
 
 
+def guard_after_a_write(self: Any, a: bool, b: bool) -> None:
+    self.value = a, b
+    require(b)
+
+
+def guard_in_a_block_with_clean_up(self: Any, a: bool, b: bool) -> None:
+    try:
+        require(b)
+    finally:
+        self.value = a, b
+
+
+def guard_that_is_no_bool(self: Any, a: bool, b: bool) -> None:
+    require([a, 1] * b)
+    self.value = a, b
+
+
 @pytest.mark.parametrize(
     "step",
     [
+        guard_after_a_write,
+        guard_in_a_block_with_clean_up,
+        guard_that_is_no_bool,
         guard_on_the_first,
         guard_in_a_closure,
         guard_in_a_loop,
@@ -292,6 +313,38 @@ def guard_after_a_choice(self: Any, a: bool, b: bool) -> None:
 def test_a_failed_guard_disables_only_instances_that_would_fail_it(step: Callable[..., None]) -> None:
     model = type("Guarded", (Model,), {"value": var(None), step.__name__: action(step)})
     assert explore(model(), direct="on").levels == (1, 2)
+
+
+GUARDED = """
+import math
+from dscheck import require
+
+def make(limit):
+    class Guarded:
+        __floor = 0
+
+        def step(self, x):
+            if x:
+                require(self.__floor < math.ceil(x) < limit)
+            return "done"
+
+    return Guarded
+"""
+
+
+def test_a_guard_returns_only_while_the_file_has_the_code_of_its_action(tmp_path: Path) -> None:
+    file = tmp_path / "guarded.py"
+    file.write_text(GUARDED, "utf-8")
+    namespace: dict[str, Any] = {}
+    exec(compile(GUARDED, file, "exec", dont_inherit=True), namespace)
+    guarded = namespace["make"](3)
+    step = return_from_guards(guarded.step)
+    assert [type(step(guarded(), x)) for x in (-1, 0, 2, 3)] == [FailedGuard, str, str, FailedGuard]
+    file.write_text(GUARDED.replace("< limit", "<= limit"), "utf-8")
+    assert return_from_guards(guarded.step) is guarded.step
+    file.write_text(GUARDED, "utf-8")
+    namespace["require"] = print
+    assert return_from_guards(guarded.step) is guarded.step
 
 
 def test_a_library_may_read_the_arguments_of_its_caller(monkeypatch: pytest.MonkeyPatch) -> None:

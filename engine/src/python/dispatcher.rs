@@ -29,8 +29,11 @@ pub struct Dispatcher {
     codec: Py<SlotCodec>,
     state: Py<PyAny>,
     written: Py<PyDict>,
+    assigned: Py<PyDict>,
+    borrowed: Py<PyList>,
     raised: Py<PyList>,
     disabled_class: Py<PyAny>,
+    failed_guard_class: Py<PyAny>,
     calls: FastMap<u32, Call>,
     /// The number of calls of `run` so far.
     round: u64,
@@ -46,6 +49,10 @@ impl Dispatcher {
         }
         let call = self.find_call(executor, tree)?;
         let error = match call.function.bind(py).call1(call.arguments.bind(py)) {
+            Ok(result) if self.is_plain_return(&result)? => {
+                self.share_guard(executor, tree, result.extract()?)?;
+                return DISABLED.into_bound_py_any(py);
+            }
             Ok(result) => match self.encode_result(tree, &result) {
                 Ok(Some(leaf)) => return leaf.into_bound_py_any(py),
                 Ok(None) => return executor.call_method1(intern!(py, "finish"), (tree, result, py.None())),
@@ -53,7 +60,9 @@ impl Dispatcher {
             },
             Err(error) if self.is_plain_guard(py, tree, &error)? => {
                 self.raised.bind(py).del_slice(0, 1)?;
-                self.share_guard(executor, tree, &error)?;
+                if let Some(traceback) = error.traceback(py) {
+                    self.share_guard(executor, tree, traceback.getattr(intern!(py, "tb_lasti"))?.extract()?)?;
+                }
                 return DISABLED.into_bound_py_any(py);
             }
             Err(error) => error,
@@ -76,6 +85,31 @@ impl Dispatcher {
         self.state.bind(py).getattr(intern!(py, "needs_finish"))?.is_truthy()
     }
 
+    fn has_no_effect(&self, py: Python<'_>) -> PyResult<bool> {
+        Ok(self.written.bind(py).is_empty() && self.assigned.bind(py).is_empty() && !self.needs_finish(py)?)
+    }
+
+    /// Logs and undoes the assignment of a built-in container to a variable, if that is the run's only one and
+    /// the container has not changed since. Returns whether no assignment is left.
+    fn log_assignment(&self, py: Python<'_>) -> PyResult<bool> {
+        let (assigned, borrowed) = (self.assigned.bind(py), self.borrowed.bind(py));
+        if assigned.len() != 1 || borrowed.len() != 1 {
+            return Ok(assigned.is_empty());
+        }
+        let (_, entry) = assigned.iter().next().expect("there is one assignment");
+        let (container, content, home, name): (Bound<PyAny>, Bound<PyAny>, Bound<PyDict>, Bound<PyAny>) =
+            entry.extract()?;
+        let (builtin, copy): (Bound<PyAny>, Bound<PyAny>) = borrowed.get_item(0)?.extract()?;
+        if !builtin.is(&content) || builtin.ne(copy)? {
+            return Ok(false);
+        }
+        container.call_method1(intern!(py, "log_content"), (content,))?;
+        home.set_item(name, container)?;
+        assigned.clear();
+        borrowed.del_slice(0, 1)?;
+        Ok(true)
+    }
+
     /// Returns the leaf of a step that has only written variables, or of a predicate that has only read them.
     fn encode_result(&self, tree: u32, result: &Bound<PyAny>) -> PyResult<Option<i64>> {
         let (py, call) = (result.py(), &self.calls[&tree]);
@@ -83,11 +117,11 @@ impl Dispatcher {
         if !self.raised.bind(py).is_empty() || self.needs_finish(py)? {
             return Ok(None);
         }
-        if call.is_step && result.is_none() {
+        if call.is_step && result.is_none() && self.log_assignment(py)? {
             return Ok(self.codec.try_borrow_mut(py)?.take_outcome(written, None)?.map(i64::from));
         }
         Ok(match (call.if_true, result.cast_exact::<PyBool>()) {
-            (Some(if_true), Ok(result)) if written.is_empty() => {
+            (Some(if_true), Ok(result)) if written.is_empty() && self.assigned.bind(py).is_empty() => {
                 Some(if result.is_true() { if_true } else { 0 })
             }
             _ => None,
@@ -99,14 +133,19 @@ impl Dispatcher {
         Ok(self.calls[&tree].is_step
             && error.get_type(py).is(&self.disabled_class)
             && self.raised.bind(py).len() <= 1
-            && self.written.bind(py).is_empty()
-            && !self.needs_finish(py)?)
+            && self.has_no_effect(py)?)
     }
 
-    /// Disables the other trees that would fail this guard.
-    fn share_guard(&mut self, executor: &Bound<PyAny>, tree: u32, error: &PyErr) -> PyResult<()> {
-        let Some(traceback) = error.traceback(executor.py()) else { return Ok(()) };
-        let offset = traceback.getattr(intern!(executor.py(), "tb_lasti"))?.extract()?;
+    /// Like `is_plain_guard`, for an action that has returned its failed guard.
+    fn is_plain_return(&self, result: &Bound<PyAny>) -> PyResult<bool> {
+        let py = result.py();
+        Ok(result.get_type_ptr().cast() == self.failed_guard_class.as_ptr()
+            && self.raised.bind(py).is_empty()
+            && self.has_no_effect(py)?)
+    }
+
+    /// Disables the other trees that would fail the guard at this bytecode offset.
+    fn share_guard(&mut self, executor: &Bound<PyAny>, tree: u32, offset: u32) -> PyResult<()> {
         let call = self.calls.get_mut(&tree).expect("the tree has run");
         let others = match call.shared_guards.entry(offset) {
             Entry::Occupied(known) => known.into_mut(),
@@ -129,13 +168,24 @@ impl Dispatcher {
     #[new]
     fn new(
         codec: Py<SlotCodec>,
-        state: Py<PyAny>,
-        written: Py<PyDict>,
+        state: Bound<PyAny>,
         raised: Py<PyList>,
         disabled_class: Py<PyAny>,
-    ) -> Dispatcher {
-        let (calls, disabled_in) = Default::default();
-        Dispatcher { codec, state, written, raised, disabled_class, calls, round: 0, disabled_in }
+        failed_guard_class: Py<PyAny>,
+    ) -> PyResult<Dispatcher> {
+        Ok(Dispatcher {
+            codec,
+            written: state.getattr("written")?.cast_into::<PyDict>()?.unbind(),
+            assigned: state.getattr("assigned")?.cast_into::<PyDict>()?.unbind(),
+            borrowed: state.getattr("borrowed")?.cast_into::<PyList>()?.unbind(),
+            state: state.unbind(),
+            raised,
+            disabled_class,
+            failed_guard_class,
+            calls: FastMap::default(),
+            round: 0,
+            disabled_in: Vec::new(),
+        })
     }
 
     #[pyo3(signature = (executor, trees, replies, /))]
@@ -160,6 +210,8 @@ impl Dispatcher {
         visit.call(&self.codec)?;
         visit.call(&self.state)?;
         visit.call(&self.written)?;
+        visit.call(&self.assigned)?;
+        visit.call(&self.borrowed)?;
         visit.call(&self.raised)
     }
 }

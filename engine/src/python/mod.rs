@@ -9,6 +9,7 @@ mod isolation;
 mod linearizability;
 mod liveness;
 mod monitors;
+mod node_base;
 mod rules;
 mod search;
 mod sessions;
@@ -27,6 +28,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<search::Report>()?;
     module.add_class::<slot_codec::SlotCodec>()?;
     module.add_class::<dispatcher::Dispatcher>()?;
+    module.add("NodeBase", node_base::create(module.py())?)?;
     module.add_class::<cluster::Worker>()?;
     module.add_class::<liveness::LivenessReport>()?;
     module.add_function(wrap_pyfunction!(liveness::accepts_only_by_prefixes, module)?)?;

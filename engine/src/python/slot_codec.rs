@@ -42,6 +42,35 @@ impl Target {
     }
 }
 
+/// Numbers by byte strings. A short string is stored in the table itself, which saves a cache miss.
+#[derive(Default)]
+struct NumbersByKey {
+    short: FastMap<[u8; 16], u32>,
+    long: FastMap<Box<[u8]>, u32>,
+}
+
+impl NumbersByKey {
+    /// Returns a short key, followed by zeros and its length.
+    fn pad(key: &[u8]) -> Option<[u8; 16]> {
+        let mut padded = [0; 16];
+        let (length, bytes) = padded.split_last_mut()?;
+        bytes.get_mut(..key.len())?.copy_from_slice(key);
+        *length = key.len() as u8;
+        Some(padded)
+    }
+
+    fn get(&self, key: &[u8]) -> Option<u32> {
+        Self::pad(key).map_or_else(|| self.long.get(key), |padded| self.short.get(&padded)).copied()
+    }
+
+    fn insert(&mut self, key: &[u8], number: u32) {
+        match Self::pad(key) {
+            Some(padded) => self.short.insert(padded, number),
+            None => self.long.insert(key.into(), number),
+        };
+    }
+}
+
 /// The Python side of one slot.
 struct Variable {
     place: Py<PyAny>,
@@ -51,7 +80,9 @@ struct Variable {
     is_sequence: bool,
     intern: Py<PyAny>,
     /// The numbers of values by their keys. `values` keeps alive whatever the keys refer to.
-    numbers: FastMap<Box<[u8]>, u32>,
+    numbers: NumbersByKey,
+    /// For each number, the outcome that only writes it, if that is known.
+    outcomes: Vec<Option<u32>>,
 }
 
 impl Variable {
@@ -82,16 +113,19 @@ impl Variable {
             Some(tuple) => items.append(tuple, keys, key)?,
             None => keys.append(&value, key, 0)?,
         };
-        if let Some(&number) = self.numbers.get(key.as_slice()).filter(|_| has_key) {
+        if let Some(number) = self.numbers.get(key).filter(|_| has_key) {
             return Ok(number);
         }
-        let item_keys = match tuple {
-            Some(tuple) if has_key => Some(items.store(tuple, key)?),
-            _ => None,
+        let (value, item_keys) = match tuple {
+            Some(tuple) if has_key => {
+                let (stored, item_keys) = items.store(tuple, key)?;
+                (stored.into_any(), Some(item_keys))
+            }
+            _ => (value, None),
         };
         let number = self.intern.bind(value.py()).call1((&value, has_key, item_keys))?.extract()?;
         if has_key {
-            self.numbers.insert(key.as_slice().into(), number);
+            self.numbers.insert(key, number);
         }
         Ok(number)
     }
@@ -118,12 +152,30 @@ impl SlotCodec {
         self.state.push(0);
         self.numbers.bind(py).append(0)
     }
+
+    fn intern_outcome(&mut self, outcome: Outcome) -> u32 {
+        let intern = |outcome| self.rules.write().expect("rules are not poisoned").intern_outcome(outcome);
+        let (&[(slot, number)], []) = (outcome.writes.as_slice(), outcome.operators.as_slice()) else {
+            return intern(outcome);
+        };
+        let Some(Some(variable)) = self.variables.get_mut(slot as usize) else { return intern(outcome) };
+        if variable.outcomes.len() <= number as usize {
+            variable.outcomes.resize(number as usize + 1, None);
+        }
+        *variable.outcomes[number as usize].get_or_insert_with(|| intern(outcome))
+    }
 }
 
 #[pymethods]
 impl SlotCodec {
     #[new]
-    fn new(rules: &Rules, numbers: Py<PyList>, describe: Py<PyAny>, key: Bound<PyAny>) -> SlotCodec {
+    fn new(
+        rules: &Rules,
+        numbers: Py<PyList>,
+        describe: Py<PyAny>,
+        key: Bound<PyAny>,
+        merges_items: bool,
+    ) -> SlotCodec {
         SlotCodec {
             rules: Arc::clone(&rules.shared),
             state: Vec::new(),
@@ -131,7 +183,7 @@ impl SlotCodec {
             variables: Vec::new(),
             slots: FastMap::default(),
             keys: ValueKeys::new(describe),
-            items: ItemNumbers::new(key),
+            items: ItemNumbers::new(key, merges_items),
             key_buffer: Vec::new(),
         }
     }
@@ -145,9 +197,9 @@ impl SlotCodec {
         is_sequence: bool,
         intern: Py<PyAny>,
     ) -> PyResult<()> {
-        let (target, numbers) = (Target::new(target)?, FastMap::default());
+        let (target, (numbers, outcomes)) = (Target::new(target)?, Default::default());
         self.slots.insert(place.as_ptr() as usize, self.state.len());
-        self.push(py, Some(Variable { place, values, target, is_sequence, intern, numbers }))
+        self.push(py, Some(Variable { place, values, target, is_sequence, intern, numbers, outcomes }))
     }
 
     fn skip_slot(&mut self, py: Python<'_>) -> PyResult<()> {
@@ -189,8 +241,7 @@ impl SlotCodec {
         }
         written.clear();
         writes.sort_unstable();
-        let mut rules = self.rules.write().expect("rules are not poisoned");
-        Ok(Some(rules.intern_outcome(Outcome { writes, operators })))
+        Ok(Some(self.intern_outcome(Outcome { writes, operators })))
     }
 
     fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {

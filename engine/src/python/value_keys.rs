@@ -167,16 +167,19 @@ pub struct ItemNumbers {
     /// The items of the tuples in `stored`.
     by_address: FastMap<usize, u32>,
     stored: Py<PyList>,
+    /// Whether the stored tuples get the first of all equal items, so that few objects stay in use.
+    merges_items: bool,
 }
 
 impl ItemNumbers {
-    pub fn new(python_key: Bound<PyAny>) -> ItemNumbers {
+    pub fn new(python_key: Bound<PyAny>, merges_items: bool) -> ItemNumbers {
         ItemNumbers {
             stored: PyList::empty(python_key.py()).unbind(),
             python_key: python_key.unbind(),
             items: Vec::new(),
             by_key: FastMap::default(),
             by_address: FastMap::default(),
+            merges_items,
         }
     }
 
@@ -220,17 +223,22 @@ impl ItemNumbers {
         Ok(number)
     }
 
-    /// Keeps a tuple whose `key` comes from `append`. Returns the Python keys of its items.
-    pub fn store<'py>(&mut self, tuple: &Bound<'py, PyTuple>, key: &[u8]) -> PyResult<Bound<'py, PyTuple>> {
-        self.stored.bind(tuple.py()).append(tuple)?;
+    /// Keeps a tuple whose `key` comes from `append`, or an equal one. Returns it, and its items' Python keys.
+    pub fn store<'py>(
+        &mut self,
+        tuple: &Bound<'py, PyTuple>,
+        key: &[u8],
+    ) -> PyResult<(Bound<'py, PyTuple>, Bound<'py, PyTuple>)> {
         let mut position = 1; // after the tag
-        let python_keys = tuple.iter_borrowed().map(|item| {
-            let number = read_varint(key, &mut position) as u32;
-            self.by_address.insert(item.as_ptr() as usize, number);
-            let [_, python_key] = &self.items[number as usize];
-            python_key
-        });
-        PyTuple::new(tuple.py(), python_keys)
+        let numbers: Vec<u32> = (0..tuple.len()).map(|_| read_varint(key, &mut position) as u32).collect();
+        let collect = |part: usize| {
+            PyTuple::new(tuple.py(), numbers.iter().map(|&number| &self.items[number as usize][part]))
+        };
+        let (stored, python_keys) =
+            (if self.merges_items { collect(0)? } else { tuple.clone() }, collect(1)?);
+        self.stored.bind(tuple.py()).append(&stored)?;
+        self.by_address.extend(stored.iter_borrowed().map(|item| item.as_ptr() as usize).zip(numbers));
+        Ok((stored, python_keys))
     }
 }
 

@@ -125,6 +125,8 @@ def _read(file: Path) -> str:
 
 
 _GC_THRESHOLD: Final = 20_000
+_GC_SECOND_THRESHOLD: Final = 40
+"""Nearly all objects that survive one collection stay to the end of the search."""
 
 
 @contextmanager
@@ -135,7 +137,7 @@ def collect_garbage_rarely() -> Iterator[None]:
         yield
         return
     try:
-        gc.set_threshold(_GC_THRESHOLD, *thresholds[1:])
+        gc.set_threshold(_GC_THRESHOLD, _GC_SECOND_THRESHOLD, *thresholds[2:])
         yield
     finally:
         gc.set_threshold(*thresholds)

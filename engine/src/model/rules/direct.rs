@@ -12,6 +12,9 @@ use super::Leaf;
 use crate::util::hashing::{FastMap, FastSet};
 use crate::util::varint::{read_varint, write_varint};
 
+/// Longer results are seldom equal, so looking for them among the shared ones would not pay.
+const MAX_SHARED_BYTES: usize = 32;
+
 /// A state, as varints: for each non-zero slot, its distance from the previous one and its value.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct StateKey(pub Arc<[u8]>);
@@ -85,7 +88,7 @@ pub struct DirectTable {
     /// The trees whose gaps are filled by direct runs, in ascending order.
     pub trees: Vec<u32>,
     results: FastMap<StateKey, Arc<[u8]>>,
-    /// The distinct values of `results`, which many states share.
+    /// The distinct short values of `results`, which many states share.
     #[serde(skip)]
     shared: FastSet<Arc<[u8]>>,
     #[serde(skip)]
@@ -112,11 +115,15 @@ impl DirectTable {
         if let Entry::Occupied(known) = &entry {
             let earlier = known.get();
             bytes.extend_from_slice(earlier);
-            if Arc::strong_count(earlier) == 2 {
+            if earlier.len() <= MAX_SHARED_BYTES && Arc::strong_count(earlier) == 2 {
                 self.shared.remove(earlier); // no other state has these results
             }
         }
         results.iter().for_each(|result| encode(result, &mut bytes));
+        if bytes.len() > MAX_SHARED_BYTES {
+            entry.insert_entry(bytes.into());
+            return;
+        }
         let encoded = self.shared.get(bytes.as_slice()).cloned().unwrap_or_else(|| {
             let encoded: Arc<[u8]> = bytes.into();
             self.shared.insert(Arc::clone(&encoded));

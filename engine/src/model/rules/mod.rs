@@ -29,7 +29,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, Hash};
 use serde::{Deserialize, Serialize};
 
 use crate::model::symmetry::Symmetry;
-use crate::util::hashing::{FastMap, FastSet, FxHasher};
+use crate::util::hashing::{FastMap, FxHasher};
 
 /// The smallest unit of state.
 #[derive(Serialize, Deserialize)]
@@ -54,12 +54,18 @@ pub struct Outcome {
 pub struct UsedOutcomes {
     pub order: Vec<u32>,
     #[serde(skip)]
-    members: FastSet<u32>,
+    is_member: Vec<bool>,
 }
 
 impl UsedOutcomes {
+    pub fn contains(&self, outcome: u32) -> bool {
+        self.is_member.get(outcome as usize) == Some(&true)
+    }
+
     fn add(&mut self, outcome: u32) {
-        if self.members.insert(outcome) {
+        if !self.contains(outcome) {
+            self.is_member.resize(self.is_member.len().max(outcome as usize + 1), false);
+            self.is_member[outcome as usize] = true;
             self.order.push(outcome);
         }
     }

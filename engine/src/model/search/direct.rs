@@ -9,7 +9,7 @@ use std::hash::{Hash, Hasher};
 use super::session::{SearchError, Session};
 use super::task::Queries;
 use crate::model::expand::DirectRequest;
-use crate::model::rules::{DirectResult, Leaf, StateKey};
+use crate::model::rules::{DirectResult, Leaf, StateKey, TreeKind};
 use crate::util::hashing::{FastMap, FxHasher};
 use crate::util::records::Record;
 
@@ -168,7 +168,9 @@ impl Session<'_> {
         let mut hashers: BTreeMap<u32, FxHasher> = BTreeMap::new();
         for (query, results) in batch.iter().zip(results) {
             for result in results {
-                if matches!(result.leaf, Leaf::Outcome(_)) {
+                let is_step = rules.forest.trees[result.tree as usize].kind == TreeKind::Step;
+                if matches!(result.leaf, Leaf::Outcome(id) if !(is_step && rules.step_outcomes.contains(id)))
+                {
                     rules.check_leaf(result.tree, result.leaf)?;
                     rules.mark_used(result.tree, result.leaf);
                 }

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Self, cast
 
+from dscheck._engine import NodeBase
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.copies import copy_node, restore_nodes
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
 
 
-class Node(Ranked, VariableOwner):
+class Node(NodeBase, Ranked, VariableOwner):
     """A process. Subclass it, declare its variables, and create instances with `Model.make`.
 
     The object is only an identifier: the values of its variables are stored in the state.
@@ -145,24 +146,3 @@ class Node(Ranked, VariableOwner):
 
     def __repr__(self) -> str:
         return self.name
-
-    def __hash__(self) -> int:
-        return self._rank  # unlike the address, this gives sets the same order in every process
-
-    def __eq__(self, other: object) -> bool:
-        return self is other
-
-    def __ne__(self, other: object) -> bool:
-        return self is not other  # faster than the default, which calls `__eq__`
-
-    def __lt__(self, other: Node) -> bool:
-        return self._rank < other._rank
-
-    def __le__(self, other: Node) -> bool:
-        return self._rank <= other._rank
-
-    def __gt__(self, other: Node) -> bool:
-        return self._rank > other._rank
-
-    def __ge__(self, other: Node) -> bool:
-        return self._rank >= other._rank

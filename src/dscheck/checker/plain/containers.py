@@ -208,6 +208,10 @@ class PlainSequence(TrackedSequence):
         self._written[self._place] = self.content
         self.content.append(item)
 
+    def __setitem__(self, index: Any, value: Any) -> None:
+        self._written[self._place] = self.content
+        self.content[index] = self._to_items(value) if type(index) is slice else value
+
     def remove(self, item: Any) -> None:
         self._written[self._place] = self.content
         self.content.remove(item)

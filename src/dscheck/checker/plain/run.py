@@ -24,8 +24,8 @@ T = TypeVar("T")
 class PlainRun(Run):
     """Variables, choices and sent messages. A subclass adds the network's content and client operations.
 
-    After each method, call `state.finish` or `state.abandon` if `state.needs_finish` is set. That is also
-    the case after a choice or a send; the caller clears `arities` and `sent`.
+    After each method, call `state.finish` or `state.abandon` if there is any `state.assigned`, or if
+    `state.needs_finish` is set, as after a choice or a send. The caller clears `arities` and `sent`.
     """
 
     def __init__(self, *models: Model) -> None:

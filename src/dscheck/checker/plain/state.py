@@ -60,7 +60,7 @@ class PlainState:
     def __init__(self, *models: Model) -> None:
         self.written: Written = {}
         self.needs_finish = False
-        """Whether the run has an effect that `written` does not show yet."""
+        """Whether the run has an effect that neither `written` nor `assigned` shows."""
         self.attributes: dict[Any, dict[str, Any]] = {}
         """The instance dict of each model and node while the state is installed."""
         self.sets: dict[Collection, PlainSet] = {}
@@ -75,9 +75,9 @@ class PlainState:
         self.homes: dict[Place, _Home] = {}
         """Where each place is stored that is neither a list nor a member of a set or dict."""
         self._sequences: dict[Place, PlainSequence] = {}
-        self._assigned: dict[int, tuple[Any, Any, dict[Any, Any], Hashable]] = {}
+        self.assigned: dict[int, tuple[Any, Any, dict[Any, Any], Hashable]] = {}
         """By the id of a container: the container, the object that replaces it in this run, and its home."""
-        self._borrowed: list[tuple[Any, Any]] = []
+        self.borrowed: list[tuple[Any, Any]] = []
         """The built-in containers that this run has assigned, each with a copy from that moment."""
         self._assigned_dicts: list[tuple[dict[str, Any], str, PlainDict]] = []
         """The home and the original object of each dict variable that this run has assigned."""
@@ -147,7 +147,7 @@ class PlainState:
             self._bindings.commit()
             if self.buffers:
                 self._finish_dicts(self._bindings, read_only)
-        if self._assigned:
+        if self.assigned:
             self._log_assignments()
         self.abandon()
 
@@ -162,7 +162,7 @@ class PlainState:
             while self._assigned_dicts:
                 attributes, name, original = self._assigned_dicts.pop()
                 attributes[name] = original
-        if self._assigned:
+        if self.assigned:
             self._undo_assignments()
 
     # -- construction
@@ -224,14 +224,13 @@ class PlainState:
     def _add_container(self, container: Any, home: _Home) -> Setter:
         values, name = home
         values[name], identity = container, id(container)
-        assigned, borrowed = self._assigned, self._borrowed
+        assigned, borrowed = self.assigned, self.borrowed
 
         def assign(value: Any) -> None:
             if value is values[name]:  # as in `s.votes |= ...`
                 return
             values[name], content = container.hold(value)
             assigned[identity] = container, content, values, name
-            self.needs_finish = True
             if type(content) in _BUILTINS:
                 borrowed.append((content, content.copy()))
 
@@ -240,7 +239,7 @@ class PlainState:
     # -- assignments of whole containers
 
     def _finish_dicts(self, bindings: Bindings, read_only: Layout | None) -> None:
-        assigned = [id(content) for _, content, _, _ in self._assigned.values()]
+        assigned = [id(content) for _, content, _, _ in self.assigned.values()]
         for holder, container in bindings.claims.values():
             if id(container) in assigned or (isinstance(holder, Place) and isinstance(container, NotAValue)):
                 raise Unsupported  # a dict and another variable may share it
@@ -249,7 +248,7 @@ class PlainState:
                 self.written[place] = entry
 
     def _log_assignments(self) -> None:
-        assigned = self._assigned
+        assigned = self.assigned
         if len(assigned) > 1 and len({id(content) for _, content, _, _ in assigned.values()}) < len(assigned):
             raise Unsupported  # two variables were assigned the same object
         for container, content, _, _ in assigned.values():
@@ -261,11 +260,11 @@ class PlainState:
                 container.log_content(content)
 
     def _undo_assignments(self) -> None:
-        for container, _, values, name in self._assigned.values():
+        for container, _, values, name in self.assigned.values():
             values[name] = container
-        self._assigned.clear()
-        while self._borrowed:  # a container may be a global, which no run may modify
-            content, before = self._borrowed.pop()
+        self.assigned.clear()
+        while self.borrowed:  # a container may be a global, which no run may modify
+            content, before = self.borrowed.pop()
             if content != before:
                 self.restored.append(content)
                 content.clear()

@@ -39,11 +39,11 @@ Changes = list[tuple[int, int]]
 class EncodedState:
     """Loads slot values into the variables of a model, and encodes the writes to them."""
 
-    def __init__(self, encoding: Encoding, plain: PlainState, rules: Rules) -> None:
+    def __init__(self, encoding: Encoding, plain: PlainState, rules: Rules, merges_items: bool) -> None:
         """Outcomes go to `rules`; those of an abstract model belong to the rules of the concrete one."""
         self.numbers: list[int] = []
         """The current state."""
-        self.codec = SlotCodec(rules, self.numbers, _describe_class, key)
+        self.codec = SlotCodec(rules, self.numbers, _describe_class, key, merges_items)
         self._encoding, self._plain = encoding, plain
         self._grown: set[Slot] = set()
         self.add_new_slots()
@@ -136,11 +136,12 @@ class EncodedRun(PlainRun):
     Messages and operations are encoded by repeating them in a tracked run, whose effects are cached.
     """
 
-    def __init__(self, encoding: Encoding, abstract: Encoding | None) -> None:
+    def __init__(self, encoding: Encoding, abstract: Encoding | None, merges_items: bool) -> None:
+        """With `merges_items`, equal records in lists and tuples become one object, which `is` would show."""
         models = [encoding.model, abstract.model] if abstract else [encoding.model]
         super().__init__(*models)
-        self.encoded = EncodedState(encoding, self.state, encoding.rules)
-        self.abstract = EncodedState(abstract, self.state, encoding.rules) if abstract else None
+        self.encoded = EncodedState(encoding, self.state, encoding.rules, merges_items)
+        self.abstract = EncodedState(abstract, self.state, encoding.rules, merges_items) if abstract else None
         self.taken: list[Message] = []
         self.recorded: list[Event] = []
         self.delivered: Message | None = None

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from functools import partial
+from functools import cache, partial
 from time import perf_counter
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -17,6 +17,7 @@ from dscheck.checker.notation.run import Disabled
 from dscheck.checker.plain.containers import Unsupported
 from dscheck.checker.rules.direct.encoded_run import Changes, EncodedRun
 from dscheck.checker.rules.direct.hooks import wrap_step
+from dscheck.checker.rules.direct.returned_guards import FailedGuard, return_from_guards
 from dscheck.checker.rules.direct.shared_guards import group_by_guard
 from dscheck.checker.rules.instances import STEPS, TRIGGER, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -43,16 +44,18 @@ class Executor:
         self.timings: defaultdict[int, float] = defaultdict(float)
         """The seconds of each tree in a sample of the last batch."""
         self._system, self._policy = system, policy
-        self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None)
+        merges_items = system.surroundings is not None and not system.surroundings.may_compare_identity
+        self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None, merges_items)
         self._state = self._run.state
         self._raised: list[BaseException] = []
         self._dispatcher = Dispatcher(
-            self._run.encoded.codec, self._state, self._state.written, self._raised, Disabled
+            self._run.encoded.codec, self._state, self._raised, Disabled, FailedGuard
         )
         self._steps: dict[int, Callable[[], Any]] = {}
         """The function that runs each step, by its tree."""
-        self._bare_actions: set[int] = set()
-        """The trees whose action is called without a wrapper, so that its tracebacks start in the action."""
+        self._bare_actions: dict[int, Callable[..., Any]] = {}
+        """By tree, the actions that are called without a wrapper, and whose frames nothing inspects."""
+        self._return_from_guards = cache(return_from_guards)
         self._guard_groups: dict[tuple[Method, int], dict[int, list[int]]] = {}
         """The result of `group_by_guard` for each method and offset."""
 
@@ -120,19 +123,20 @@ class Executor:
         self._steps[tree] = step = wrap_step(system.model, call)
         if step is not call:
             return step, (), True, None
-        if is_plain_action:
-            self._bare_actions.add(tree)
+        if is_plain_action and system.surroundings and not system.surroundings.may_inspect_frames:
+            self._bare_actions[tree] = function = self._return_from_guards(function)
+            self._steps[tree] = partial(function, *arguments)
         return function, arguments, True, None
 
     def list_disabled(self, tree: int, offset: int) -> list[int]:
         """Return the trees that are disabled whenever this one fails a guard at that bytecode offset."""
-        instances, surroundings = self._system.instances, self._system.surroundings
-        if tree not in self._bare_actions or surroundings is None or surroundings.may_inspect_frames:
+        instances = self._system.instances
+        if (action := self._bare_actions.get(tree)) is None:
             return []
         method = self._policy.method_of(tree)
         if (method, offset) not in self._guard_groups:
             arguments = {other: instances[other].args for other in method.trees}
-            self._guard_groups[method, offset] = group_by_guard(instances[tree].source, offset, arguments)
+            self._guard_groups[method, offset] = group_by_guard(action, offset, arguments)
         return self._guard_groups[method, offset][tree]
 
     def finish(self, tree: int, result: Any, error: BaseException | None) -> DirectReply:
@@ -175,8 +179,7 @@ class Executor:
         leaf = self._system.encode_result(instance, result)
         if leaf >= TRIGGER and not _returns_bool(instance):
             self._policy.method_of(tree).has_trigger = True
-        if self._state.needs_finish:
-            self._finish_reading()
+        self._finish_reading()
         if self._state.written:
             raise Unsupported
         return leaf
@@ -212,6 +215,7 @@ class Executor:
             if not isinstance(error, Disabled):
                 raise error
             del self._raised[-1:]  # an instance's `perform` has its own list
+        if error is not None or type(result) is FailedGuard:
             self._discard()
             return DISABLED
         if result is not None:
@@ -230,16 +234,16 @@ class Executor:
     def _finish_mapping(self, tree: int) -> int:
         """Return the outcome of a refinement mapping."""
         assert self._run.abstract is not None
-        if self._state.needs_finish:
-            self._finish_reading()
+        self._finish_reading()
         self._system.claim_places(tree, self._state.written)
         return self._run.abstract.take_outcome()
 
     def _finish_reading(self) -> None:
-        run = self._run
-        if run.arities or run.sent or run.recorded:
-            raise Unsupported
-        self._state.finish(read_only=self._system.model.layout)
+        run, state = self._run, self._state
+        if state.needs_finish or state.assigned:
+            if run.arities or run.sent or run.recorded:
+                raise Unsupported
+            state.finish(read_only=self._system.model.layout)
 
     def _discard(self) -> None:
         """Undo everything that a run has done."""

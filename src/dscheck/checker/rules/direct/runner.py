@@ -117,7 +117,9 @@ class DirectRunner:
 def _count_runs(queries: list[DirectQuery]) -> Counter[int]:
     """Count the runs of each tree. Most queries have the same trees, so their lists are counted first."""
     counts: Counter[int] = Counter()
-    for trees, count in Counter(map(tuple, _list_trees(queries))).items():
+    lists = [trees for _, trees, _ in queries]
+    lists += [properties for _, _, steps in queries if steps for _, properties in steps]
+    for trees, count in Counter(map(tuple, lists)).items():
         for tree in trees:
             counts[tree] += count
     return counts

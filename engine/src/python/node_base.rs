@@ -1,0 +1,72 @@
+//! The base class of nodes, which hashes and compares them without running Python code.
+//!
+//! It has no data and no constructor of its own, so that it combines with any other base class as `object`
+//! does. A `#[pyclass]` would have both.
+
+use std::ffi::{c_int, c_void};
+use std::ptr::null_mut;
+use std::sync::atomic::{AtomicPtr, Ordering};
+
+use pyo3::ffi;
+use pyo3::prelude::*;
+use pyo3::types::PyString;
+
+/// The name of a node's number. It is set before the class exists, and never freed.
+static RANK: AtomicPtr<ffi::PyObject> = AtomicPtr::new(null_mut());
+
+/// Creates the class.
+pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
+    RANK.store(PyString::intern(py, "_rank").into_ptr(), Ordering::Relaxed);
+    let mut slots = [
+        ffi::PyType_Slot { slot: ffi::Py_tp_hash, pfunc: hash as *mut c_void },
+        ffi::PyType_Slot { slot: ffi::Py_tp_richcompare, pfunc: compare as *mut c_void },
+        ffi::PyType_Slot { slot: 0, pfunc: null_mut() },
+    ];
+    let mut spec = ffi::PyType_Spec {
+        name: c"dscheck._engine.NodeBase".as_ptr(),
+        basicsize: 0,
+        itemsize: 0,
+        flags: (ffi::Py_TPFLAGS_DEFAULT | ffi::Py_TPFLAGS_BASETYPE) as _,
+        slots: slots.as_mut_ptr(),
+    };
+    // SAFETY: the slots end with a zero entry, the name is static, and Python copies everything else.
+    unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyType_FromSpec(&mut spec)) }
+}
+
+/// Returns the rank of a node, or null with an exception. The thread must be attached to Python.
+unsafe fn rank(node: *mut ffi::PyObject) -> *mut ffi::PyObject {
+    unsafe { ffi::PyObject_GetAttr(node, RANK.load(Ordering::Relaxed)) }
+}
+
+unsafe extern "C" fn hash(node: *mut ffi::PyObject) -> ffi::Py_hash_t {
+    // SAFETY: Python calls a slot on an attached thread, with a valid object.
+    unsafe {
+        let rank = rank(node);
+        if rank.is_null() {
+            return -1;
+        }
+        let hash = ffi::PyObject_Hash(rank);
+        ffi::Py_DecRef(rank);
+        hash
+    }
+}
+
+unsafe extern "C" fn compare(
+    node: *mut ffi::PyObject,
+    other: *mut ffi::PyObject,
+    operator: c_int,
+) -> *mut ffi::PyObject {
+    // SAFETY: as for `hash`. `Py_DecRef` accepts null.
+    unsafe {
+        if operator == ffi::Py_EQ || operator == ffi::Py_NE {
+            return ffi::PyBool_FromLong(((node == other) == (operator == ffi::Py_EQ)).into());
+        }
+        let first = rank(node);
+        let second = if first.is_null() { null_mut() } else { rank(other) };
+        let result =
+            if second.is_null() { null_mut() } else { ffi::PyObject_RichCompare(first, second, operator) };
+        ffi::Py_DecRef(first);
+        ffi::Py_DecRef(second);
+        result
+    }
+}

@@ -1,0 +1,126 @@
+"""Actions that return from a failed guard instead of raising `Disabled`.
+
+Most direct runs fail a guard, and the exception costs as much as a typical condition. So an action is
+compiled again from its source, with each statement ``require(x)`` as::
+
+    if (condition := x) is False:
+        return FailedGuard(...)
+    elif condition is not True:
+        require(condition)
+
+That is done only if the source still compiles to the action's code.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import warnings
+from collections.abc import Callable
+from copy import copy
+from functools import lru_cache
+from types import CodeType, FunctionType
+from typing import Any, Final
+
+from dscheck.checker.notation.actions import require
+from dscheck.checker.notation.source import SourceFile, first_line, read_source
+from dscheck.common.user_frames import nested_codes
+
+_CONDITION: Final = "<condition>"
+"""The name of the new local variable, which no source can use."""
+_PLACEHOLDER: Final = "<dscheck: failed guard>"
+
+
+class FailedGuard(int):
+    """The result of a disabled action: the bytecode offset at which it has returned."""
+
+
+def return_from_guards(action: Callable[..., Any]) -> Callable[..., Any]:
+    """Return an equivalent of an action that returns a `FailedGuard` where it can, or else the action."""
+    if not isinstance(action, FunctionType) or action.__globals__.get("require") is not require:
+        return action
+    code = action.__code__
+    is_hidden = "require" in (*code.co_varnames, *code.co_cellvars, *code.co_freevars)
+    if is_hidden or (source := read_source(code.co_filename)) is None:
+        return action
+    if (rewritten := _rewrite(source, code)) is None:
+        return action
+    function = FunctionType(rewritten, action.__globals__, None, action.__defaults__, action.__closure__)
+    function.__kwdefaults__ = action.__kwdefaults__
+    return function
+
+
+@lru_cache(maxsize=256)
+def _rewrite(source: SourceFile, code: CodeType) -> CodeType | None:
+    """Return the new code of a function of a file; None if the file no longer has that function."""
+    node = source.find_function(code)
+    if node is None or _compile(source, node, node.body) != code:
+        return None
+    rewritten = _compile(source, node, _rewrite_block(node.body))
+    if rewritten is None or rewritten.co_freevars != code.co_freevars:
+        return None
+    guards = {
+        instruction.argval: FailedGuard(instruction.offset)
+        for instruction in dis.get_instructions(rewritten)
+        if type(instruction.argval) is str and instruction.argval.startswith(_PLACEHOLDER)
+    }
+    return rewritten.replace(
+        co_consts=tuple(guards.get(one, one) if type(one) is str else one for one in rewritten.co_consts)
+    )
+
+
+def _compile(source: SourceFile, node: ast.FunctionDef, body: list[ast.stmt]) -> CodeType | None:
+    """Compile a function with another body, in its scopes, which decide the meaning of its names."""
+    current: Any = copy(node)
+    current.body = body
+    original: Any = node
+    while not isinstance(original, ast.Module):
+        scope = source.definitions[original]
+        if original not in scope.body:  # it is defined in a branch or a loop
+            return None
+        # Of the module and of classes, only the imports can change the function's code.
+        keeps_all = isinstance(scope, ast.FunctionDef)
+        outer = copy(scope)
+        outer.body = [
+            current if statement is original else statement
+            for statement in scope.body
+            if keeps_all or statement is original or isinstance(statement, ast.Import | ast.ImportFrom)
+        ]
+        original, current = scope, outer
+    try:
+        with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
+            module = compile(current, source.name, "exec", dont_inherit=True)
+    except (SyntaxError, RecursionError):
+        return None
+    position = node.name, first_line(node)
+    return next((one for one in nested_codes(module) if (one.co_name, one.co_firstlineno) == position), None)
+
+
+def _rewrite_block(block: list[ast.stmt]) -> list[ast.stmt]:
+    """Return new statements. Those in `try` and `with` stay: their handlers would notice the difference."""
+    return list(map(_rewrite_statement, block))
+
+
+def _rewrite_statement(statement: ast.stmt) -> ast.stmt:
+    match statement:
+        case ast.Expr(ast.Call(ast.Name("require") as function, [condition], [])):
+            if not isinstance(condition, ast.Starred):
+                return _build_guard(statement, function, condition)
+        case ast.If() | ast.For() | ast.While():
+            rewritten = copy(statement)
+            rewritten.body, rewritten.orelse = (
+                _rewrite_block(statement.body),
+                _rewrite_block(statement.orelse),
+            )
+            return rewritten
+    return statement
+
+
+def _build_guard(statement: ast.stmt, function: ast.Name, condition: ast.expr) -> ast.stmt:
+    stored = ast.NamedExpr(ast.Name(_CONDITION, ast.Store()), condition)
+    loaded = ast.Name(_CONDITION, ast.Load())
+    failure = ast.Return(ast.Constant(f"{_PLACEHOLDER} {statement.lineno}:{statement.col_offset}"))
+    call = ast.Expr(ast.Call(function, [loaded], []))
+    otherwise = ast.If(ast.Compare(loaded, [ast.IsNot()], [ast.Constant(True)]), [call], [])
+    guard = ast.If(ast.Compare(stored, [ast.Is()], [ast.Constant(False)]), [failure], [otherwise])
+    return ast.fix_missing_locations(ast.copy_location(guard, statement))
