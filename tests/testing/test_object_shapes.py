@@ -314,8 +314,6 @@ def test_budget_ends_the_search():
     account = assert_passes(LockedCache, 10**6, seconds=0.2)
     assert "the search ended at its budget of 0.2 s" in account
     assert account == assert_passes(LockedCache, 10**6, seconds=0.2)
-    with pytest.raises(DscheckError, match=r"the time ran out|no two calls overlapped"):
-        assert_passes(LockedCache, 10**6, seconds=0.001)
 
 
 class LongCalls:

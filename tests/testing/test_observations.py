@@ -111,7 +111,7 @@ class LocalParser(Parser):
 
 def test_results_are_compared_by_their_data():
     report = assert_fails(Parser)
-    assert re.search(r"parse\('a'\) returned <Document \S+ words=\['b'\]", report)
+    assert re.search(r"parse\('a'\) returned <Document \S+ words=\['a', 'a'\]", report)
     assert "self._words = []  (writes _words)" in report
     assert_passes(LocalParser)
 

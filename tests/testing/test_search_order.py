@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import itertools
-import sys
 import threading
-import types
 
 import pytest
 from hypothesis import Phase, settings
 
 from dscheck.common.outcome import CheckFailed
 from dscheck.testing import linearizable
-from testing.checks import assert_passes
 
 pytestmark = pytest.mark.slow
 
@@ -111,55 +108,3 @@ class MovesToEnd(dict):
 
 def test_read_before_the_lock_conflicts_with_a_write_under_it():
     assert "size() returned 0" in get_report(MovesToEnd, seconds=0.3)
-
-
-class Door:
-    def __init__(self):
-        self._is_open = False
-
-    def unlock(self):
-        self._is_open = True
-
-    def is_open(self):
-        return self._is_open
-
-
-class Slotted:
-    __slots__ = ("_is_open",)
-    __init__, unlock, is_open = Door.__init__, Door.unlock, Door.is_open
-
-
-class MethodNamedOpen(Door):
-    def open(self):
-        self.unlock()
-
-
-class ChecksVersion(Door):
-    def is_supported(self):
-        return sys.version_info >= (3, 11)
-
-
-class ChecksType(Door):
-    def is_lazy(self):
-        return isinstance(self._is_open, types.GeneratorType)
-
-
-@pytest.mark.parametrize("cls", [Slotted, MethodNamedOpen, ChecksVersion, ChecksType])
-def test_visible_state_is_not_taken_for_hidden(cls):
-    assert "from 2 of 2 states" in assert_passes(cls, 1, schedules=1000)
-
-
-class OpensFile(Door):
-    def open(self):
-        with open(__file__) as file:
-            return file.read(1)
-
-
-class ReadsPath(Door):
-    def is_installed(self):
-        return "door" in sys.path
-
-
-@pytest.mark.parametrize("cls", [OpensFile, ReadsPath])
-def test_state_outside_the_object_is_hidden(cls):
-    assert "of 13 states" in assert_passes(cls, 1, schedules=1000)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
         serializable,
     )
     from dscheck.testing.concurrency.objects.operations import LAST, Keywords
-    from dscheck.testing.concurrency.search.programs import Gives
+    from dscheck.testing.concurrency.search.programs import Gives, Raises
     from dscheck.testing.conformance import conforms
     from dscheck.testing.model_runs import runs
     from dscheck.testing.strategies.histories import anomalies, histories
@@ -27,6 +27,7 @@ __all__ = [
     "LAST",
     "Gives",
     "Keywords",
+    "Raises",
     "anomalies",
     "conforms",
     "example",
@@ -42,6 +43,7 @@ _MODULES = {
     "Gives": "dscheck.testing.concurrency.search.programs",
     "Keywords": "dscheck.testing.concurrency.objects.operations",
     "LAST": "dscheck.testing.concurrency.objects.operations",
+    "Raises": "dscheck.testing.concurrency.search.programs",
     "anomalies": "dscheck.testing.strategies.histories",
     "conforms": "dscheck.testing.conformance",
     "example": _DECORATORS,

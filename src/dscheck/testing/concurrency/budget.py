@@ -21,6 +21,7 @@ _LOOP_SECONDS: Final = 600e-6
 _FINGERPRINT_SECONDS: Final = 120e-6
 _ITEM_SECONDS: Final = 3e-6
 _SETUP_SECONDS: Final = 15e-6
+_INSTRUCTION_SECONDS: Final = 1e-6
 _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
 _STARTUP_SECONDS: Final = 5.0
@@ -92,6 +93,10 @@ class Work:
     def add_setup(self, calls: int) -> None:
         """Count this many calls without scheduling points."""
         self.seconds += calls * _SETUP_SECONDS
+
+    def add_instructions(self, count: int) -> None:
+        """Count the recording of this many instructions."""
+        self.seconds += count * _INSTRUCTION_SECONDS
 
     def add_cases(self, count: int) -> None:
         """Count the ranking of this many pairs of calls."""

@@ -45,7 +45,7 @@ from dscheck.testing.concurrency.scheduling.threads import (
     run_traced,
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import PATIENCE, VirtualClock
-from dscheck.testing.concurrency.search.states import Locks, take_fingerprint
+from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
 
 Order = Sequence[CallRecord]
 """A sequential order of calls."""
@@ -273,7 +273,10 @@ class ProgramRun:
 
     def _describe_state(self, variables: list[object]) -> Hashable | None:
         """Return a key for the state that a loop depends on, or None if some of that is hidden."""
-        state, clock = take_fingerprint(variables, Locks(), self._subject.scope), self.scheduler.clock
+        state, clock = (
+            take_fingerprint(variables, Locks(), self._subject.scope, is_thorough=True),
+            self.scheduler.clock,
+        )
         self._subject.work.add_fingerprint(sum(map(len, state.parts.values())))
         return (state.key, clock.now, clock.idle_timers, clock.idle_steps) if state.is_complete else None
 

@@ -1,8 +1,8 @@
 """The driver of a concurrency test.
 
-It checks, in this order: the `@example` programs, every pair of calls (the *enumeration*), each member
-against itself with more preemptions, and programs that Hypothesis generates. Budgets are in nominal seconds;
-see `budget`.
+It checks, in this order: the `@example` programs, races of two or three calls in many states (the
+*enumeration*), each member against itself with more preemptions, and programs that Hypothesis generates.
+Budgets are in nominal seconds; see `budget`.
 """
 
 from __future__ import annotations
@@ -77,7 +77,10 @@ class Options(TypedDict, total=False):
     schedules: int
     """The maximum number of schedules per program. The default is 100."""
     seconds: float
-    """The budget of work, in nominal CPU seconds. The default is 7, or 300 with `settings` or `schedules`."""
+    """The budget of work, in nominal CPU seconds.
+
+    The default is 7, up to 17.5 with more than 12 methods, or 300 with `settings` or `schedules`.
+    """
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
     settings: settings
@@ -103,6 +106,9 @@ _DEFAULT_OPTIONS: Final[Options] = {
 _MAX_THREADED_PROGRAMS: Final = 50
 """Threads are slower than tasks, so they get fewer programs unless `settings` is given."""
 _DEFAULT_SECONDS: Final = 7.0
+_USUAL_MEMBERS: Final = 12
+"""With more members, the default budget grows in proportion, by a factor of at most `_MAX_SCALE`."""
+_MAX_SCALE: Final = 2.5
 _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search."""
 _MIN_PROGRAMS: Final = 20
@@ -184,7 +190,6 @@ class _TestRunner:
         options = self._options = _DEFAULT_OPTIONS | given_options
         is_sized = given_options.keys() & {"settings", "schedules"} or settings().max_examples > 100
         self._seconds = options.get("seconds", _SIZED_SECONDS if is_sized else _DEFAULT_SECONDS)
-        self._budget = Budget(subject.work, self._seconds)
         subject.work.limit_time(self._seconds)
         self._coverage: list[Coverage] = []
         self._was_cut = False
@@ -204,6 +209,12 @@ class _TestRunner:
         for name, reason in self._calls.skipped.items():
             if options["methods"] or not self._calls.by_member:
                 raise DscheckError(f"{self._name}.{name} cannot be called: {reason}; {_ARGUMENTS_REMEDY}")
+        if "seconds" not in options and not is_sized:
+            self._seconds = round(
+                self._seconds * min(max(len(self._members) / _USUAL_MEMBERS, 1), _MAX_SCALE), 1
+            )
+            subject.work.limit_time(self._seconds)
+        self._budget = Budget(subject.work, self._seconds)
         create_oracle = None
         if "spec" in options:
             create_oracle = partial(create_specification_oracle, first, options["spec"], level)
@@ -241,8 +252,7 @@ class _TestRunner:
             try:
                 for phase in phases:
                     self._check_examples(phase, examples, self._seconds / len(phases))
-                share = self._budget.remaining * _PAIRS_SHARE / len(phases)
-                self._coverage = [self._check_pairs(phase, share) for phase in phases]
+                self._coverage = list(self._enumerate(phases))
                 reserve = self._seconds * (1 - _PAIRS_SHARE)  # a slow object may have overrun the budget
                 self._budget = Budget(self._subject.work, max(self._budget.remaining, reserve))
                 share = self._budget.remaining / 2 / len(phases)
@@ -250,7 +260,6 @@ class _TestRunner:
                     self._check_self_pairs(phase, share)
                 for phase in phases:
                     self._check_generated(phase, self._budget.remaining / (len(phases) - phases.index(phase)))
-                self._extend_short_search(phases)
                 break
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
@@ -270,6 +279,7 @@ class _TestRunner:
         for phase, coverage in zip(phases, self._coverage, strict=False):
             clients = "tasks" if phase.are_tasks else "threads"
             covered.append(("covered", f"{clients}: {coverage}" if len(phases) > 1 else str(coverage)))
+        covered += [("missed", text) for text in self._checker.lines.describe_gaps(type(self._instance))]
         rows = (f"  {title:<9} {text}" for title, text in (*account.rows(), *covered, *account.doubt_rows()))
         return "\n".join([f"{self._name}: no violation found", *rows])
 
@@ -299,10 +309,20 @@ class _TestRunner:
         schedules, work = self._options["schedules"], self._subject.work
         for program in examples:
             self._checker.check(program, schedules, Budget(work, seconds), max_single=schedules * 10)
-            self._checker.check_as_pair(program, Budget(work, seconds))
+            self._checker.check_as_pair(program, schedules * 10, Budget(work, seconds))
+
+    def _enumerate(self, phases: Sequence[_Phase]) -> Iterator[Coverage]:
+        """Share the enumeration's budget among the phases, by their members that can be preempted."""
+        budget = Budget(self._subject.work, self._budget.remaining * _PAIRS_SHARE)
+        weights = [
+            1 + sum(not phase.are_tasks or name in self._subject.loop_members for name in phase.members)
+            for phase in phases
+        ]
+        for number, phase in enumerate(phases):
+            yield self._check_pairs(phase, budget.remaining * weights[number] / sum(weights[number:]))
 
     def _check_pairs(self, phase: _Phase, seconds: float) -> Coverage:
-        """Run the enumeration. It gets at most half the runs that generated programs may have."""
+        """Run the enumeration. It gets at most two thirds of the runs that generated programs may have."""
         self._enter(phase)
         options, examples = self._options, self._calls.examples
         for name in list(phase.members):
@@ -314,9 +334,10 @@ class _TestRunner:
                 self._calls.skip(name, "its value differs between instances")
                 phase.members.remove(name)
         runs = options["schedules"] * (options.get("settings") or settings()).max_examples
-        calls = {name: examples[name] for name in phase.members}
-        search = PairSearch(self._subject, self._checker, calls, options["calls"])
-        coverage = search.run(Budget(self._subject.work, min(seconds, convert_runs(runs // 2))))
+        search = PairSearch(self._subject, self._checker, self._calls, phase.members, options["calls"])
+        work, extension = self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS)
+        budget = Budget(work, min(seconds, convert_runs(runs * 2 // 3)))
+        coverage = search.run(budget, extended=Budget(work, budget.remaining + extension))
         if search.failures:
             first, *others = search.failures.values()
             raise first.add_others(others)
@@ -382,23 +403,6 @@ class _TestRunner:
                 raise abort.args[0] from None
             self._was_cut = True
 
-    @property
-    def _is_too_short(self) -> bool:
-        """Whether the budget ended when the programs had run little more than one schedule each."""
-        statistics = self._checker.statistics
-        is_short = statistics.schedules < statistics.programs + _MIN_PROGRAMS
-        return self._was_cut and (is_short or not self._coverage)
-
-    def _extend_short_search(self, phases: Sequence[_Phase]) -> None:
-        """Run enough schedules for a verdict, if long calls have spent the budget on sequential runs."""
-        budget = Budget(self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS))
-        schedules = min(self._options["schedules"], _MIN_PROGRAMS + 1)
-        for phase in phases:
-            self._enter(phase)
-            for name in phase.members:
-                if self._is_too_short and not budget.is_spent:
-                    self._checker.check([self._calls.examples[name][:1]] * 2, schedules, budget)
-
     def _keep_first_uses(self, phases: Sequence[_Phase]) -> None:
         """Redo the lazy initializations that `module_state` undid, because later code may rely on them."""
         programs = self._subject.scope.module_state.stop_undoing()
@@ -428,6 +432,8 @@ class _TestRunner:
         account += Account(
             left_out=tuple(Omission(f"method {name}", 1, _UNUSED_REASON, ignored=True) for name in unused)
         )
+        was_cut = any(coverage.was_cut for coverage in self._coverage)
+        has_pairs = any(coverage.pairs for coverage in self._coverage)
         places = subject.work.describe_places()
         too_short = Doubt(f"the time ran out after a few schedules ({places})", "raise seconds=")
         return account + Account(
@@ -438,7 +444,7 @@ class _TestRunner:
                 for name, reason in skipped.items()
             ),
             assumptions=tuple(self._list_assumptions(phases)),
-            untested=(too_short,) if self._is_too_short else (),
+            untested=(too_short,) if not has_pairs or (was_cut and statistics.is_short) else (),
             allow_vacuous=options["allow_vacuous"],
             strict=options["strict"],
         )
@@ -465,7 +471,7 @@ class _TestRunner:
             yield "in a long call, threads switch only in the first passes of each line"
         if self._subject.work.is_slow:
             yield f"the runs are slow (time: {self._subject.work.describe_places()})"
-        if not all(coverage.is_complete for coverage in self._coverage):
+        if any(coverage.was_cut for coverage in self._coverage):
             yield "the budget cut the enumeration, so a race of two calls may remain (seconds=, schedules=)"
         for error in self._subject.background_errors.values():
             yield f"it does no harm that a thread of the object ended with {error!r}"

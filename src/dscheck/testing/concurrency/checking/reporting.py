@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain, groupby
 from pathlib import Path
@@ -13,7 +13,14 @@ from typing import Final, TypeVar
 
 from dscheck.common.user_frames import last_user_frame
 from dscheck.testing.concurrency.checking.linearization import Criterion
-from dscheck.testing.concurrency.objects.operations import CallRecord, Keywords, Program
+from dscheck.testing.concurrency.objects.operations import (
+    CallRecord,
+    Keywords,
+    MethodCall,
+    Program,
+    format_call,
+    get_setup,
+)
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import FULL_PATIENCE
 
@@ -25,6 +32,8 @@ _MAX_SLICES: Final = 24
 _MAX_REPEATS: Final = 10
 """Further repetitions of an access by one line of one client, as in a spin loop, may be abridged."""
 _MAX_ORDERS_SHOWN: Final = 4
+_MIN_SERIES: Final = 3
+_COUNTERS: Final[dict[str, Callable[[int], object]]] = {"n": int, "str(n)": str, 'b"%d" % n': b"%d".__mod__}
 
 
 def format_report(
@@ -45,8 +54,12 @@ def format_report(
         interleaving: The result of `format_interleaving`.
         explanation: The oracle's explanation of the violation.
     """
+    arguments = [_format_argument(list(calls)) for calls in program]
+    if setup := get_setup(program):
+        arguments.append(f"setup=[{', '.join(map(_format_series, _split_series(setup)))}]")
     parts = [
         [f"{name} is not {level.value}: no sequential order of the calls gives these results."],
+        _format_setup(get_setup(program)),
         _format_clients(operations),
         [
             "",
@@ -56,9 +69,61 @@ def format_report(
             "",
             "To run this program first every time, add this decorator to the test:",
         ],
-        [f"    @example({', '.join(_format_argument(list(calls)) for calls in program)})"],
+        [f"    @example({', '.join(arguments)})"],
     ]
     return "\n".join(chain.from_iterable(parts))
+
+
+def _split_series(calls: Sequence[MethodCall]) -> Iterator[Sequence[MethodCall]]:
+    """Yield the calls in series whose arguments are constant or count up. Other calls are series of one."""
+    start = 0
+    while start < len(calls):
+        end, pattern = start + 1, None
+        while (
+            end < len(calls)
+            and (found := _find_pattern(calls[end - 1], calls[end]))
+            and pattern in (None, found)
+        ):
+            end, pattern = end + 1, found
+        end = end if end - start >= _MIN_SERIES else start + 1
+        yield calls[start:end]
+        start = end
+
+
+def _find_pattern(call: MethodCall, following: MethodCall) -> list[str] | None:
+    """Return an expression for each item of two calls, in which `n` goes up by one; None if there is none."""
+    number, pattern = _find_counter(call, following), []
+    for old, new in zip(call, following, strict=False):
+        texts = _format_argument(old), _format_argument(new)
+        if texts[0] == texts[1]:
+            pattern.append(texts[0])
+        for expression, convert in _COUNTERS.items():
+            if number is not None and texts == (repr(convert(number)), repr(convert(number + 1))):
+                pattern.append(expression)
+    return pattern if len(pattern) == len(call) == len(following) else None
+
+
+def _find_counter(call: MethodCall, following: MethodCall) -> int | None:
+    """Return the first argument of a call that differs in the following one, if it is a number."""
+    with suppress(StopIteration, TypeError, ValueError, OverflowError):
+        return int(next(old for old, new in zip(call, following, strict=False) if repr(old) != repr(new)))
+    return None
+
+
+def _format_series(calls: Sequence[MethodCall]) -> str:
+    """Return Python code for the items of a list."""
+    if len(calls) == 1:
+        return _format_argument(calls[0])
+    if (start := _find_counter(*calls[:2])) is None:
+        return f"*[{_format_argument(calls[0])}] * {len(calls)}"
+    return f"*(({', '.join(_find_pattern(*calls[:2]) or ())}) for n in range({start}, {start + len(calls)}))"
+
+
+def _format_setup(setup: Sequence[MethodCall]) -> Iterator[str]:
+    for number, calls in enumerate(_split_series(setup)):
+        first, last = format_call(calls[0]), format_call(calls[-1])
+        text = first if first == last else f"{first} to {last}"
+        yield f"    {'' if number else 'setup':10}{text}{f', {len(calls)} calls' if calls[1:] else ''}"
 
 
 def _format_argument(value: object) -> str:

@@ -101,6 +101,8 @@ class CallRecord:
     """Whether it has not completed only because the run's timers went on for too long. It may be slow."""
     exits_at_once: bool = False
     """Whether this replays a cancelled call, which must not keep a context manager entered."""
+    instructions: frozenset[Hashable] = frozenset()
+    """The instructions that it has executed, if they were recorded."""
 
     @property
     def replay_key(self) -> tuple[object, ...]:
@@ -151,6 +153,8 @@ def format_call(call: MethodCall) -> str:
             return f"{item} in obj"
         case "__await__", []:
             return "await obj"
+        case "time passes", [seconds]:
+            return f"{seconds} s pass"
         case "__len__", []:
             return "len(obj)"
         case "__iter__.run", []:

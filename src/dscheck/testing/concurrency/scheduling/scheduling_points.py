@@ -109,6 +109,7 @@ class SchedulingPoints:
     """
 
     def __init__(self, code: CodeType) -> None:
+        self.code = code
         self.location = f"{code.co_filename}:{code.co_firstlineno}"
         self.unconditional: set[int] = set()
         """Instructions that call something, or that may read or change a shared object."""
@@ -247,7 +248,7 @@ class ExecutedLine(NamedTuple):
 
 
 _LOADS: Final = ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL", "LOAD_DEREF")
-_MUTATORS: Final = frozenset(
+MUTATORS: Final = frozenset(
     name
     for cls, constant in ((list, tuple), (set, frozenset))
     for name in set(vars(cls)) - set(vars(constant)) - {"copy"}
@@ -267,6 +268,6 @@ def find_mutations(code: CodeType) -> dict[int, str]:
             names.append(str(instruction.argval))
         elif instruction.opname in ("STORE_SUBSCR", "DELETE_SUBSCR") and names:
             mutations[instruction.offset] = names[-1]
-        elif instruction.opname == "CALL" and len(names) > 1 and names[-1] in _MUTATORS:
+        elif instruction.opname == "CALL" and len(names) > 1 and names[-1] in MUTATORS:
             mutations[instruction.offset] = names[-2]
     return mutations

@@ -1,360 +1,285 @@
-"""The systematic search: each pair of calls, in each state that a short prefix of calls reaches.
+"""The systematic search: races of two or three calls, in each state that the exploration has found.
 
-A *case* is such a pair in such a state. Its first call is preempted once, at each point in turn, and the
-second call runs there. Calls are identified by their index in `PairSearch._calls`.
+The budget rarely suffices for all cases and preemptions. So it is shared, first among the kinds of race by
+their weights, then equally among the pairs of methods, and then among their pairs of behaviours.
 
-The budget rarely suffices for all preemptions. So each call is first run alone (`probes`), its preemptions
-are ranked by how likely they are to fail (`footprints`), and the likeliest run first.
+A run is *suspicious* if its results are right, but it took a branch that no call takes alone, or left a state
+that no sequential order does. It is followed up with a further call or a second preemption.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Mapping, Sequence
-from enum import Enum, auto
-from itertools import groupby, product
-from operator import itemgetter
-from typing import Final, NamedTuple
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import product
+from operator import countOf
+from random import Random
+from typing import Final, TypeVar
 
 from dscheck.testing.concurrency.budget import Budget
+from dscheck.testing.concurrency.checking.oracles import NondeterminismError
+from dscheck.testing.concurrency.clients import SetupBlockedError
 from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.objects.operations import CallRecord, MethodCall, Program, takes_result
-from dscheck.testing.concurrency.objects.snapshots import are_equivalent
+from dscheck.testing.concurrency.objects.operations import takes_result
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.search.exploration import Explorer
 from dscheck.testing.concurrency.search.footprints import (
+    Accesses,
     Footprint,
+    Point,
     Rank,
-    find_partial_updates,
-    overlaps,
-    rank_preemptions,
+    may_come_between,
+    rank_preemption,
+    sees_partial_update,
 )
-from dscheck.testing.concurrency.search.pairs import PairChoices
-from dscheck.testing.concurrency.search.probes import Prefix, Probe, Prober, interleave
+from dscheck.testing.concurrency.search.pairs import PairChoices, Preemption
+from dscheck.testing.concurrency.search.probes import Probe, Prober
 from dscheck.testing.concurrency.search.program_check import ProgramChecker, ProgramFailed
+from dscheck.testing.concurrency.search.programs import CallStrategies, is_failing
+from dscheck.testing.concurrency.search.races import Case, CaseFailed, Race
 from dscheck.testing.concurrency.search.statistics import Coverage
+from dscheck.testing.concurrency.search.streams import Stream, Streams
 
-_MAX_PREFIX: Final = 2
-_PROBE_SHARE: Final = 0.35
-"""The part of the budget that may go to finding states."""
+_T = TypeVar("_T")
+_Check = Callable[[Case], Stream]
+_Group = list[list[Case]]
+"""The cases of two members, by their behaviours."""
+
+_EXPLORATION_SHARE: Final = 0.3
 _FAILURE_SHARE: Final = 0.25
 """After the first failure, the part of the remaining budget that may go to finding others."""
-_MAX_OBSERVED: Final = 6
-"""For each pair of methods, the number of unexpected final states that are examined with a third call."""
-_DELAYS: Final = {Rank.CONFLICTING: 1, Rank.SIMILAR: 4, Rank.UNLOCKED: 8, Rank.LOCKED: 16}
-"""Tasks run in rounds. The n-th case of a class runs the preemptions of a rank in round n * delay."""
-_TRIPLE_DELAY: Final = 6
-"""The delay of the tasks that add any third call (`_Sequel.ANY`)."""
-_UNCHECKED: Final = -1
-"""Below every rank."""
-
-
-class _Case(NamedTuple):
-    """Two calls in a state. The first is the one that is preempted."""
-
-    prefix: Prefix
-    first: int
-    second: int
-
-
-class _Sequel(Enum):
-    """The further call that the second client makes before the first goes on."""
-
-    READ = auto()
-    """A call that may read a part which the preempted call has yet to update."""
-    ANY = auto()
-    """Any call that conflicts with the preempted call."""
-
-
-class _Task(NamedTuple):
-    """The preemptions of a case, up to a rank."""
-
-    case: _Case
-    rank: Rank
-    is_required: bool = False
-    """Whether this task must run before its pair of methods counts as covered."""
-    sequel: _Sequel | None = None
-
-
-class _Run(NamedTuple):
-    choices: PairChoices
-    operations: list[CallRecord]
+_SHRINKING_SECONDS: Final = 1.0
+_RUNS_PER_TURN: Final = 3
+_FOLLOW_UP_WEIGHT: Final = 6
+_MAX_FOLLOW_UPS: Final = 2
+"""The number of runs of two members that are followed up for the same reason."""
+_MAX_SAMPLE: Final = 20
+"""The number of second preemptions, or of sequences of two further calls, that are tried after a run."""
 
 
 class PairSearch:
-    """Checks pairs of calls with one preemption, and collects a failure for each pair of methods.
-
-    Cases whose calls behave alike form a *class*. The classes take turns, so that each is checked early.
-
-    Args:
-        subject: The object.
-        checker: Runs and checks programs.
-        calls: A few calls of each member, the simplest first.
-        max_calls: The maximum number of calls of a client.
-    """
+    """Races the calls of some members, and collects a failure for each pair of them."""
 
     def __init__(
         self,
         subject: Subject,
         checker: ProgramChecker,
-        calls: Mapping[str, Sequence[MethodCall]],
+        strategies: CallStrategies,
+        members: Sequence[str],
         max_calls: int,
     ) -> None:
         self.failures: dict[frozenset[str], ProgramFailed] = {}
-        self._subject, self._checker, self._max_calls = subject, checker, max_calls
-        self._calls = [call for examples in calls.values() for call in examples]
-        self._prober = Prober(subject, checker, self._calls)
-        self._ranks: dict[tuple[int, int, bool], list[Rank]] = {}
-        self._waits: dict[int, bool] = {}
-        """By `Probe.behaviour`: whether the call waits for its first lock if another client holds it."""
-        self._checked: dict[_Case, Rank] = {}
-        """The rank up to which the preemptions of a case have run."""
-        self._sequential: dict[_Case, _Run] = {}
-        self._observed: defaultdict[frozenset[str], set[Hashable]] = defaultdict(set)
+        calls = [call for name in members for call in strategies.list_examples(name)]
+        self._work, self._checker, self._members = subject.work, checker, members
+        self._prober = Prober(subject, checker, calls, max_calls)
+        self._explorer = Explorer(subject, checker, self._prober, strategies)
+        self._random = Random(0)
+        self._streams, self._follow_ups = Streams(self._work), Streams(self._work)
+        self._suspicions: Counter[Hashable] = Counter()
+        self._unfinished: Counter[frozenset[str]] = Counter()
+        """By pair of members, the groups whose likeliest preemptions have yet to run."""
 
-    def run(self, budget: Budget) -> Coverage:
-        """Search until all cases are checked or the budget is spent."""
-        work, depth = self._subject.work, min(_MAX_PREFIX, self._max_calls - 1)
-        probes, state_count = self._prober.find_states(depth, Budget(work, budget.remaining * _PROBE_SHARE))
-        cases = self._list_cases(probes)
-        work.add_cases(len(cases))
-        tasks, name_count = self._plan(cases), self._subject.scope.name_count
-        is_failing = False
-        for case, rank, _, sequel in tasks:
-            if self.failures and not is_failing:
-                budget, is_failing = Budget(work, budget.remaining * _FAILURE_SHARE), True
-            is_current = name_count == self._subject.scope.name_count
-            if not self._needs_runs(*cases[case], _UNCHECKED, Rank.LOCKED) and (
-                is_current or budget.is_spent
-            ):
-                self._checked[case] = Rank.LOCKED
-            elif not budget.is_spent and self._name_pair(case) not in self.failures:
-                try:
-                    if sequel is None:
-                        self._check_case(case, rank, budget)
-                    elif not self.failures:  # they would mostly repeat the failure with one more call
-                        self._check_triples(case, sequel, budget)
-                except ProgramFailed as failure:
-                    self.failures[self._name_pair(case)] = self._shrink(case, failure)
-        return self._measure(tasks, len(cases), len(probes), state_count)
-
-    def _measure(self, tasks: Sequence[_Task], cases: int, states: int, all_states: int) -> Coverage:
-        names = {call[0] for call in self._calls}
-        required = (task for task in tasks if task.is_required)
-        missed = {
-            self._name_pair(one.case)
-            for one in required
-            if self._checked.get(one.case, _UNCHECKED) < one.rank
-        }
-        return Coverage(
-            pairs=len(set(map(self._name_pair, self._checked)) - missed),
-            all_pairs=len(names) * (len(names) + 1) // 2,
-            cases=sum(rank is Rank.LOCKED for rank in self._checked.values()),
-            all_cases=cases,
-            states=states,
-            all_states=all_states,
-        )
-
-    def _list_cases(self, probes: Mapping[Prefix, Sequence[Probe]]) -> dict[_Case, tuple[Probe, Probe]]:
-        """Return the cases, each with the probes of its two calls.
-
-        States that differ only in parts which neither call uses share their probes, and so give one case.
-        """
-        cases: dict[tuple[Probe, Probe], _Case] = {}
-        numbers = range(len(self._calls))
-        seconds = [one for one in numbers if not takes_result(self._calls[one])]  # client 2 has no result yet
-        for prefix, row in probes.items():
-            for first, second in product(numbers, seconds):
-                if (pair := (row[first], row[second])) not in cases:
-                    cases[pair] = _Case(prefix, first, second)
-        return {case: pair for pair, case in cases.items()}
-
-    def _plan(self, cases: Mapping[_Case, tuple[Probe, Probe]]) -> list[_Task]:
-        """Return the tasks, those that are likeliest to fail first."""
-        keys = [repr(call[1:2]) for call in self._calls]  # the first argument is often a key
-        counts: Counter[Hashable] = Counter()
-        rounds: defaultdict[int, list[_Task]] = defaultdict(list)
-        for case, (first, second) in cases.items():
-            kind = first.behaviour, second.behaviour, keys[case.first] == keys[case.second]
-            counts[kind] += 1
-            ranks = sorted({*self._rank(first, second), Rank.LOCKED} - {Rank.INDEPENDENT})
-            for rank in ranks:
-                is_required = counts[kind] == 1 and rank is ranks[0]
-                rounds[counts[kind] * _DELAYS[rank]].append(_Task(case, rank, is_required))
-            if ranks[0] is Rank.CONFLICTING and self._max_calls > 1:
-                if overlaps(first.footprint.end.changed, self._prober.list_reads(case.second)):
-                    rounds[counts[kind]].append(_Task(case, ranks[0], sequel=_Sequel.READ))
-                if len(case.prefix) < _MAX_PREFIX:
-                    rounds[counts[kind] * _TRIPLE_DELAY].append(_Task(case, ranks[0], sequel=_Sequel.ANY))
-
-        def classify_roughly(task: _Task) -> Hashable:
-            first, second = cases[task.case]
-            return first.behaviour, second.footprint.end.changed, task.sequel
-
-        return [task for _, tasks in sorted(rounds.items()) for task in interleave(tasks, classify_roughly)]
-
-    def _needs_runs(self, first: Probe, second: Probe, done: int, limit: Rank) -> bool:
-        """Return whether a case may have a preemption with a rank above `done`, up to `limit`."""
-        return not first.footprint.is_alone or any(done < rank <= limit for rank in self._rank(first, second))
-
-    def _rank(self, first: Probe, second: Probe) -> list[Rank]:
-        key = first.behaviour, second.behaviour, self._waits.get(second.behaviour, False)
-        if key not in self._ranks:
-            self._ranks[key] = rank_preemptions(first.footprint, second.footprint, second_waits=key[2])
-        return self._ranks[key]
-
-    def _name_pair(self, case: _Case) -> frozenset[str]:
-        return frozenset((self._calls[case.first][0], self._calls[case.second][0]))
-
-    def _build_program(self, case: _Case) -> list[list[MethodCall]]:
-        return [[self._calls[one] for one in (*case.prefix, case.first)], [self._calls[case.second]]]
-
-    def _check_case(self, case: _Case, limit: Rank, budget: Budget) -> None:
-        """Run the preemptions up to a rank, and note that in `_checked` if the budget suffices."""
-        done, name_count = self._checked.get(case, _UNCHECKED), self._subject.scope.name_count
-        first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
-        if self._needs_runs(first, second, done, limit):
-            program = self._build_program(case)
-            oracle = self._checker.begin(program)
-            sequential = self._run_sequentially(case)
-            if done == _UNCHECKED:
-                self._checker.check_run(program, oracle, *sequential)
-            runs: dict[tuple[int, int], _Run] = {}
-            for point, preemption in _number_preemptions(sequential):
-                ranks = self._rank(first, second)  # it changes once a call is known to wait
-                if not done < (ranks[point] if point < len(ranks) else Rank.UNLOCKED) <= limit:
-                    continue
-                if budget.is_spent:
-                    return
-                run = self._run(program, PairChoices(len(program[0]), preemption, self._prober.observe))
-                self._checker.check_run(program, oracle, *run)
-                runs[preemption] = run
-                self._note_waiting(first.footprint, point, second, run, sequential)
-            self._checker.end(oracle)
-            for preemption, run in runs.items():
-                self._examine_final_state(case, preemption, run)
-        if name_count == self._subject.scope.name_count:
-            self._checked[case] = max(limit, self._checked.get(case, limit))
-        else:  # there are new scheduling points
-            self._sequential.clear()
-            self._checked.pop(case, None)
-            self._check_case(case, limit, budget)
-
-    def _note_waiting(self, first: Footprint, point: int, second: Probe, run: _Run, sequential: _Run) -> None:
-        """Learn whether the second call just waits if the first holds its lock, and store that in `_waits`.
-
-        If it does, the run equals a sequential one, so other preemptions under that lock can be skipped.
-        """
-        entry = second.footprint.entry
-        if not entry or second.behaviour in self._waits or not first.is_exact or first.hands_over:
-            return
-        # the later points are choices inside the second call, such as an early timeout
-        is_held = point < len(first.points) and entry.lock in first.points[point].locks & first.acquired
-        if is_held and not overlaps(first.end.changed, entry.used):
-            ends = {call.client: call.completed for call in run.operations}
-            self._waits[second.behaviour] = (
-                ends[0] is not None
-                and (ends.get(1) or 0) > ends[0]
-                and run.choices.preempting_choices == entry.choices + 1
-                and run.choices.final == sequential.choices.final
+    def run(self, budget: Budget, extended: Budget) -> Coverage:
+        """Search until the budget is spent. A search that is too short for a verdict may use `extended`."""
+        self._explorer.run(Budget(self._work, budget.remaining * _EXPLORATION_SHARE), extended)
+        groups = self._group_cases()
+        self._unfinished.update(self._name_pair(group[0][0]) for group in groups)
+        self._streams.add(Streams(self._work, map(self._cover, groups)), 10)
+        every, few, first, later = slice(None), slice(3), slice(1), slice(1, None)
+        for weight, cases, check in (
+            (4, every, partial(self._check_triples, sees_partial_update)),
+            (3, every, self._check_events),
+            (3, later, partial(self._check_pair, Rank.LIKELY)),
+            (3, few, partial(self._check_triples, may_come_between)),
+            (2, few, partial(self._check_pair, Rank.POSSIBLE)),
+            (1, first, self._check_two_preemptions),
+            (1, first, partial(self._check_pair, Rank.UNLIKELY)),
+        ):
+            self._streams.add(
+                Streams(self._work, (self._spread(check, one, cases) for one in groups)), weight
             )
+        has_failed = False
+        while not self._streams.has_ended and not (extended if self._is_short else budget).is_spent:
+            next(self._streams)
+            if self.failures and not has_failed:
+                budget, has_failed = Budget(self._work, budget.remaining * _FAILURE_SHARE), True
+        states, was_cut = self._explorer.states, extended.is_spent or not self._streams.has_ended
+        pairs = len(self._members) * (len(self._members) + 1) // 2
+        return Coverage(self._count_covered(), pairs, len(states), max(map(len, states), default=0), was_cut)
 
-    def _run(self, program: Program, choices: PairChoices) -> _Run:
-        return _Run(choices, self._subject.run_concurrently(program, choices))
+    @property
+    def _is_short(self) -> bool:
+        return not self.failures and (self._checker.statistics.is_short or not self._count_covered())
 
-    def _run_sequentially(self, case: _Case) -> _Run:
-        if case not in self._sequential:
-            choices = PairChoices(len(case.prefix) + 1, None, self._prober.observe)
-            self._sequential[case] = self._run(self._build_program(case), choices)
-        return self._sequential[case]
+    def _count_covered(self) -> int:
+        return countOf(self._unfinished.values(), 0)
 
-    def _examine_final_state(self, case: _Case, preemption: tuple[int, int], run: _Run) -> None:
-        """If no sequential order has the run's results and final state, try a third call to expose that."""
-        observed, final = self._observed[self._name_pair(case)], run.choices.final
-        if final is None or len(observed) >= _MAX_OBSERVED or final.key in observed:
-            return
-        unexpected: set[str] = set()
-        for order, clients in ((case, (0, 1)), (_Case(case.prefix, case.second, case.first), (1, 0))):
-            other = self._run_sequentially(order)
-            if (expected := other.choices.final) and are_equivalent(
-                _list_outcomes(run, (0, 1), len(case.prefix)),
-                _list_outcomes(other, clients, len(case.prefix)),
-            ):
-                if expected.key == final.key:
-                    return
-                unexpected |= final.list_differences(expected)
-                unexpected.update(name for name, _ in final.held ^ expected.held)
-        client = max(run.operations, key=lambda call: call.completed or 0).client
-        if len(self._build_program(case)[client]) >= self._max_calls:
-            return
-        observed.add(final.key)
-        for number, call in enumerate(self._calls):
-            if not unexpected or overlaps(unexpected, self._prober.used_names[number]):
-                self._check_extended(case, client, call, [preemption])
+    def _group_cases(self) -> list[_Group]:
+        """Return the cases of two calls. States in which both have the same probes give one case."""
+        calls, numbers = self._prober.calls, self._prober.client_calls
+        keys = [repr(calls[one][1:2]) for one in numbers]  # the first argument is often a key
+        seconds = [one for one in numbers if not takes_result(calls[one])]  # client 2 has no result yet
+        pairs = [pair for pair in product(numbers, seconds) if self._may_race(*pair)]
+        groups: defaultdict[Hashable, dict[Hashable, list[Case]]] = defaultdict(dict)
+        seen: set[tuple[Probe, Probe]] = set()
+        for (prefix, probes), (first, second) in product(self._explorer.states.items(), pairs):
+            if (one := probes.get(first)) and (other := probes.get(second)) and (one, other) not in seen:
+                seen.add((one, other))
+                kind = one.behaviour, other.behaviour, keys[first] == keys[second]
+                group = groups[calls[first][0], calls[second][0]]
+                group.setdefault(kind, []).append(Case(prefix, (first,), (second,)))
+        self._work.add_cases(len(seen) // 5)
+        return [list(group.values()) for group in groups.values()]
 
-    def _check_triples(self, case: _Case, sequel: _Sequel, budget: Budget) -> None:
-        """Run the conflicting preemptions with each further call of client 2 that depends on the first."""
-        first, second = (self._prober.probe(case.prefix, number) for number in case[1:])
-        conflicting = {point for point, rank in enumerate(self._rank(first, second)) if rank <= Rank.SIMILAR}
-        end, prober = first.footprint.end, self._prober
-        for number, call in enumerate(self._calls):
-            if sequel is _Sequel.READ:
-                reads = prober.list_reads(case.second), prober.list_reads(number)
-                points = conflicting & find_partial_updates(first.footprint, *reads)
-            else:
-                writes = overlaps(prober.changed_names[number], end.used)
-                points = conflicting if writes or overlaps(end.changed, prober.used_names[number]) else set()
-            if points and not budget.is_spent:
-                preemptions = _number_preemptions(self._run_sequentially(case))
-                try:
-                    self._check_extended(
-                        case, 1, call, [one for point, one in preemptions if point in points]
-                    )
-                except ProgramFailed:
-                    if self._fails_as_pair(case._replace(second=number)):
-                        return
-                    raise
+    def _may_race(self, first: int, second: int) -> bool:
+        """A call may rightly share another's error, so calls with `Raises` meet only their own kind."""
+        return is_failing(self._prober.calls[first]) == is_failing(self._prober.calls[second])
 
-    def _fails_as_pair(self, case: _Case) -> bool:
-        """Check a case out of turn, and note its failure."""
-        try:
-            self._check_case(case, Rank.LOCKED, Budget(self._subject.work, 1.0))
-        except ProgramFailed as failure:
-            self.failures[self._name_pair(case)] = self._shrink(case, failure)
-            return True
-        return False
+    def _name_pair(self, case: Case) -> frozenset[str]:
+        return frozenset(self._prober.calls[calls[0]][0] for calls in (case.first, case.second))
 
-    def _check_extended(
-        self, case: _Case, client: int, call: MethodCall, preemptions: Sequence[tuple[int, int]]
-    ) -> None:
-        """Check a case in which a client makes one more call."""
-        program = self._build_program(case)
-        program[client].append(call)
-        oracle = self._checker.begin(program)
-        for preemption in preemptions:
-            choices = PairChoices(len(case.prefix) + 1, preemption)
-            self._checker.check_run(program, oracle, *self._run(program, choices))
-        self._checker.end(oracle)
+    def _cover(self, group: _Group) -> Stream:
+        """Run the likely preemptions of one case for each pair of behaviours."""
+        yield from self._spread(partial(self._check_pair, Rank.LIKELY), group, slice(1))
+        self._unfinished[self._name_pair(group[0][0])] -= 1
 
-    def _shrink(self, case: _Case, failure: ProgramFailed) -> ProgramFailed:
-        """Return a failure of the same pair of methods with a shorter prefix, or else this one."""
-        self._observed[self._name_pair(case)].clear()
-        budget = Budget(self._subject.work, 1.0)
-        for position in range(len(case.prefix)):
-            shorter = case._replace(prefix=case.prefix[:position] + case.prefix[position + 1 :])
-            self._checked.pop(shorter, None)
+    def _spread(self, check: _Check, group: _Group, cases: slice) -> Stream:
+        yield from Streams(self._work, (self._check_all(check, alike[cases]) for alike in group))
+
+    def _check_all(self, check: _Check, cases: Sequence[Case]) -> Stream:
+        """Check cases with the same behaviours, until their members fail or a case has nothing to run."""
+        for case in cases:
+            turns = 0
             try:
-                self._check_case(shorter, Rank.LOCKED, budget)
-            except ProgramFailed as smaller:
-                return self._shrink(shorter, smaller)
-        return failure
+                for _ in check(case) if self._name_pair(case) not in self.failures else ():
+                    turns += 1
+                    yield
+                    if self._name_pair(case) in self.failures:
+                        return
+            except CaseFailed as failed:
+                smallest = self._shrink(failed, Budget(self._work, _SHRINKING_SECONDS))
+                self.failures.setdefault(self._name_pair(smallest.case), smallest.failure)
+            except (SetupBlockedError, NondeterminismError):
+                if not self._prober.build_program(*case).setup:  # else the state cannot be reached reliably
+                    raise
+            if not turns:
+                return
 
+    def _get_footprints(self, case: Case) -> Iterator[tuple[Footprint, Footprint]]:
+        """Yield the footprints of the clients' first calls, unless the state cannot be reached again."""
+        second = self._prober.probe(case.prefix, case.second[0])
+        if second and (first := self._prober.probe(case.prefix, case.first[0], with_points=True)):
+            self._work.add_cases(1 + len(first.footprint.points) // 20)
+            yield first.footprint, second.footprint
 
-def _number_preemptions(sequential: _Run) -> list[tuple[int, tuple[int, int]]]:
-    """Return the preemptions that a run allows, each with the number of its point."""
-    groups = groupby(sequential.choices.alternatives, key=itemgetter(0))
-    return [(point, preemption) for point, (_, group) in enumerate(groups) for preemption in group]
+    def _select(self, case: Case, rank: Rank) -> list[Preemption]:
+        return [
+            point.preemption
+            for first, second in self._get_footprints(case)
+            for point in first.points
+            if rank_preemption(point, second) is rank
+        ]
 
+    def _shuffle(self, items: Sequence[_T]) -> list[_T]:
+        return self._random.sample(items, len(items))
 
-def _list_outcomes(run: _Run, clients: Sequence[int], prefix_length: int) -> list[object]:
-    """Return the outcomes of the pair, in the given order of its clients."""
-    pair = [call for call in run.operations if call.client or call.index >= prefix_length]
-    return [(call.outcome, call.was_cancelled) for one in clients for call in pair if call.client == one]
+    def _take_turns(self, run: Callable[[_T], object], items: Sequence[_T]) -> Stream:
+        """Make a run for each item. The order is random, because a race usually spans several points."""
+        for number, item in enumerate(self._shuffle(items), 1):
+            run(item)
+            if number % _RUNS_PER_TURN == 0 or number == len(items):
+                yield
+
+    def _preempt(self, case: Case, preemptions: Sequence[Preemption]) -> Stream:
+        if preemptions and max(len(case.first), len(case.second)) <= self._prober.max_calls:
+            yield from self._take_turns(Race(case, self._prober, self._checker).run, preemptions)
+
+    def _check_pair(self, rank: Rank, case: Case) -> Stream:
+        """Run the preemptions of a rank."""
+        if preemptions := self._select(case, rank):
+            race = Race(case, self._prober, self._checker)
+            yield from self._take_turns(partial(self._examine, case, race), preemptions)
+
+    def _check_events(self, case: Case) -> Stream:
+        """Run the preemptions by timers, cancellations and the object's own threads and tasks."""
+        for first, second in self._get_footprints(case):
+            if not (first.is_alone and second.is_alone):
+                race, known = (
+                    Race(case, self._prober, self._checker),
+                    {one.preemption for one in first.points},
+                )
+                events = [one for one in race.run().alternatives if one not in known]
+                yield
+                yield from self._take_turns(partial(self._examine, case, race), events)
+
+    def _check_triples(self, is_likely: Callable[[Point, Accesses, Accesses], bool], case: Case) -> Stream:
+        """Let client 2 make a further call before the preempted one goes on."""
+        probes = self._explorer.states[case.prefix]
+        for first, second in self._get_footprints(case) if not self.failures else ():
+            points = [point for point in first.points if second.may_run_at(point)]
+            for third in self._shuffle(list(probes)) if points else ():
+                self._work.add_cases(1 + len(points) // 20)
+                footprint, accesses = probes[third].footprint, self._prober.accesses[third]
+                likely = (one for one in points if is_likely(one, second.total, accesses))
+                if self._may_race(case.first[0], third):
+                    preemptions = [point.preemption for point in likely if footprint.may_run_at(point)]
+                    yield from self._preempt(case.extend(1, (third,)), preemptions)
+
+    def _check_two_preemptions(self, case: Case) -> Stream:
+        for preemption in self._shuffle(self._select(case, Rank.LIKELY)):
+            yield from self._preempt_again(preemption, case)
+
+    def _preempt_again(self, preemption: Preemption, case: Case) -> Stream:
+        """After a preemption, deviate once more, usually by switching back to client 1."""
+        race = Race(case, self._prober, self._checker)
+        schedules = self._shuffle(list(race.run(preemption).extend_schedule()))[:_MAX_SAMPLE]
+        yield from self._take_turns(race.check, list(map(Choices, schedules)))
+
+    def _examine(self, case: Case, race: Race, preemption: Preemption) -> None:
+        """Run a preemption, and plan follow-ups if the run is suspicious."""
+        run, checks = race.run(preemption, observes=True), list[_Check]()
+        if (damage := race.find_damage(run)) is not None and self._is_new(case, damage):
+            checks.append(partial(self._expose, damage, run, preemption))
+        if (branches := self._prober.find_new_instructions(run.operations)) and self._is_new(case, branches):
+            checks += [partial(self._interrupt_longer, preemption), partial(self._preempt_again, preemption)]
+        for check in checks:
+            if self._follow_ups.has_ended:
+                self._streams.add(self._follow_ups, _FOLLOW_UP_WEIGHT)
+            self._follow_ups.add(self._check_all(check, [case]))
+
+    def _is_new(self, case: Case, reason: Hashable) -> bool:
+        self._suspicions[key := (self._name_pair(case), reason, len(case.prefix))] += 1
+        return self._suspicions[key] <= _MAX_FOLLOW_UPS
+
+    def _expose(
+        self, damage: frozenset[Hashable], run: PairChoices, preemption: Preemption, case: Case
+    ) -> Stream:
+        """Let the client that ends last use the damaged parts, and then also what such a call changes."""
+        accesses, numbers = self._prober.accesses, self._prober.client_calls
+        users = [one for one in numbers if not damage or not damage.isdisjoint(accesses[one].used)]
+        pairs = [pair for pair in product(users, numbers) if accesses[pair[0]].affects(accesses[pair[1]])]
+        client = max(run.operations, key=lambda call: call.completed or 0).client
+        for calls in [*zip(users), *self._shuffle(pairs)[:_MAX_SAMPLE]]:
+            yield from self._preempt(case.extend(client, calls), [preemption])
+
+    def _interrupt_longer(self, preemption: Preemption, case: Case) -> Stream:
+        """Let client 2 go on with each call that depends on the pair, beginning with the pair's own."""
+        accesses, (first,), (second,) = self._prober.accesses, case.first, case.second
+        pair = accesses[first].join(accesses[second])
+        for third in dict.fromkeys([first, second, *self._shuffle(self._prober.client_calls)]):
+            if pair.conflicts(accesses[third]) and self._may_race(first, third):
+                yield from self._preempt(case.extend(1, (third,)), [preemption])
+
+    def _shrink(self, failed: CaseFailed, budget: Budget) -> CaseFailed:
+        """Return a failure with fewer calls, or else this one."""
+        try:
+            for case, rank in product(failed.case.list_smaller(self._prober), (Rank.LIKELY, Rank.POSSIBLE)):
+                with suppress(SetupBlockedError, NondeterminismError):
+                    for _ in self._preempt(case, self._select(case, rank)) if not budget.is_spent else ():
+                        if budget.is_spent:
+                            break
+        except CaseFailed as smaller:
+            return self._shrink(smaller, budget)
+        return failed

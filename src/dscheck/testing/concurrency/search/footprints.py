@@ -1,287 +1,281 @@
-"""What a call reads, changes and locks when it runs alone, and which preemptions can therefore matter.
+"""What a call reads, changes and locks when it runs alone, and which preemptions are likely to fail.
 
-A *point* is a place at which the call can be preempted, and a *part* is a named piece of the shared state.
-
-A preemption is skipped if the run would equal a sequential one, as in Lipton's reduction ("Reduction: a
-method of proving properties of parallel programs"). The others are ranked by how likely they are to fail.
+Suppose that call B runs at a *point* inside call A. If B conflicts only with what A did before that point,
+the run equals the order A, B. If it conflicts only with what A does afterwards, it equals B, A. So a race
+needs a conflict on both sides, as in Lipton's reduction ("Reduction: a method of proving properties of
+parallel programs"). Footprints are estimates: they order the preemptions, and exclude none.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
-from enum import IntEnum
-from itertools import groupby
-from math import ceil
+import dis
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from functools import cache, lru_cache
+from itertools import accumulate
 from types import FrameType
 from typing import Final, NamedTuple
 
-from dscheck.testing.concurrency.execution import Subject
-from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints, find_mutations
-from dscheck.testing.concurrency.search.pairs import SECOND_CLIENT, Observe, PairChoices
-from dscheck.testing.concurrency.search.states import OWN, Fingerprint, Lock
+from dscheck.testing.concurrency.scheduling.scheduling_points import MUTATORS, SchedulingPoints
+from dscheck.testing.concurrency.search.fingerprints import OWN, Fingerprint, Lock
+from dscheck.testing.concurrency.search.pairs import SECOND_CLIENT, Observe, PairChoices, Preemption
 
-EVERYTHING: Final = "*"
-"""Among the names that a call uses, this stands for all."""
 _REFLECTIVE_NAMES: Final = frozenset(
     """
-    __dict__ __getattribute__ __setattr__ asdict astuple attrgetter copy deepcopy delattr dumps format
-    format_map getattr globals hasattr replace setattr vars
+    __dict__ __getattribute__ __setattr__ asdict astuple attrgetter copy deepcopy delattr dumps getattr
+    hasattr setattr vars
     """.split()  # noqa: SIM905 - one word a line would be long
 )
 """With these, code can reach an attribute without naming it."""
-_MAX_POINTS: Final = 100
+_MUTATING: Final = ("CALL", "STORE", "DELETE", "BINARY", "FOR_ITER")
+"""The kinds of instruction that may change their operands."""
+_MAX_POINTS: Final = 1_000
 """Only this many points of a call are analysed."""
-_POINTS_PER_SERIES: Final = 4
-"""Of consecutive conflicting points, at most this many keep their rank. The others become SIMILAR."""
+_MAX_ROUNDS: Final = 2
+"""In a loop, only the points of this many rounds count as likely."""
 
 
-class Rank(IntEnum):
-    """How likely a preemption is to show a race, the likeliest first."""
+class Rank(Enum):
+    """How likely a preemption is to show a race."""
 
-    CONFLICTING = 0
-    """The other call can run, and one of the two changes what the other uses."""
-    SIMILAR = 1
-    """As CONFLICTING, but a nearby point is tried first, and probably shows the same race."""
-    UNLOCKED = 2
-    """The other call can run, but no conflict is known."""
-    LOCKED = 3
-    """The other call needs a lock that is held."""
-    INDEPENDENT = 4
-    """The run equals a sequential one."""
+    LIKELY = auto()
+    """The other call conflicts with both sides, and the previous point is not equivalent."""
+    POSSIBLE = auto()
+    """The other call can run, and conflicts with what the preempted call has done."""
+    UNLIKELY = auto()
 
 
-class Progress(NamedTuple):
-    """What a call has done up to some instruction. Names are those of `Fingerprint.parts`."""
+class Accesses(NamedTuple):
+    """Names of attributes, globals and locks. A change of a name conflicts with each use of it."""
 
-    used: frozenset[str]
-    changed: frozenset[str]
+    used: frozenset[Hashable] = frozenset()
+    changed: frozenset[Hashable] = frozenset()
+
+    def join(self, other: Accesses) -> Accesses:
+        is_included = other.used <= self.used and other.changed <= self.changed
+        return self if is_included else Accesses(self.used | other.used, self.changed | other.changed)
+
+    def affects(self, other: Accesses) -> bool:
+        return not self.changed.isdisjoint(other.used)
+
+    def conflicts(self, other: Accesses) -> bool:
+        return self.affects(other) or other.affects(self)
+
+
+class Point(NamedTuple):
+    """A place in a call at which client 2 could run."""
+
+    preemption: Preemption
+    before: Accesses
+    after: Accesses
+    latest: Accesses
+    """The accesses since the previous point. Empty in the later rounds of a loop."""
     locks: frozenset[Lock]
-    """The locks that it has acquired and not released, or released without having acquired them."""
-    just_changed: frozenset[str]
-    """The parts that it has changed since the previous point."""
-
-    @property
-    def effects(self) -> frozenset[str]:
-        return self.changed.union(name for name, _ in self.locks)
-
-
-class Entry(NamedTuple):
-    """The first lock that a call acquires, if it has changed nothing before."""
-
-    lock: Lock
-    used: frozenset[str]
-    """The parts that the call has used before it acquires the lock."""
-    choices: int
-    """The number of earlier points."""
 
 
 class Footprint(NamedTuple):
     """What one call does when it runs alone."""
 
-    path: int
-    """A number that is equal for calls that run the same instructions."""
-    points: tuple[Progress, ...]
-    """The progress at each point at which it can be preempted."""
-    end: Progress
-    entry: Entry | None
-    acquired: frozenset[Lock]
-    hands_over: bool
-    """Whether a task that waits for one of its locks may run before this call ends."""
+    points: tuple[Point, ...]
+    total: Accesses
+    inputs: frozenset[str]
+    """The names that it depends on: all that it uses, except for counters that it only adds to."""
+    entries: tuple[tuple[Lock, Accesses], ...]
+    """Each lock that it acquires, in order, with its accesses up to then."""
     is_alone: bool
-    """Whether nothing but the call could run, so that `points` has all its preemptions."""
-    is_exact: bool
-    """Whether it was alone and fingerprints showed all its state. Only then may preemptions be skipped."""
+    """Whether nothing but the clients could run, so that `points` has all its preemptions."""
+
+    def get_reach(self, locks: frozenset[Lock]) -> Accesses:
+        """Return the accesses that it can make while another call holds these locks."""
+        return next((accesses for lock, accesses in self.entries if lock in locks), self.total)
+
+    def may_run_at(self, point: Point) -> bool:
+        """Return whether it needs none of the locks that another call holds at a point."""
+        return all(lock not in point.locks for lock, _ in self.entries)
 
 
-def overlaps(changed: Set[str], used: Set[str]) -> bool:
-    """Return whether some changed part is used."""
-    return bool(changed) and (EVERYTHING in used or not changed.isdisjoint(used))
+def rank_preemption(point: Point, other: Footprint) -> Rank:
+    """Return the rank of a switch to another call."""
+    reach = other.get_reach(point.locks)
+    if reach.conflicts(point.before) and reach.conflicts(point.after):
+        return Rank.LIKELY if reach.conflicts(point.latest) else Rank.POSSIBLE
+    return Rank.POSSIBLE if other.may_run_at(point) and reach.conflicts(point.before) else Rank.UNLIKELY
 
 
-def rank_preemptions(first: Footprint, second: Footprint, *, second_waits: bool) -> list[Rank]:
-    """Return the rank of a switch to `second` at each point of `first`.
-
-    Args:
-        first: The call that is preempted.
-        second: The other call, from the same state.
-        second_waits: Whether `second` is known to wait at its entry while that lock is held.
-    """
-    is_exact, entry, other = first.is_exact and second.is_exact, second.entry, second.end
-    awaited = entry.lock if entry and second_waits and not overlaps(first.end.changed, entry.used) else None
-    ranks = []
-    # the number of points before the first call acquires a lock
-    preamble = first.entry.choices if first.entry else 0
-    for number, point in enumerate(first.points):
-        # the locks with which the first call keeps the second out at this point
-        excluding = frozenset() if first.hands_over else point.locks & first.acquired
-        conflicts = overlaps(point.effects, other.used) or overlaps(other.effects, point.used)
-        if is_exact and (not conflicts or awaited in excluding):
-            ranks.append(Rank.INDEPENDENT)
-        elif excluding & second.acquired:
-            reads_before_lock = entry and entry.choices > 1 and overlaps(point.changed, entry.used)
-            ranks.append(Rank.CONFLICTING if reads_before_lock else Rank.LOCKED)
-        elif number < preamble and not overlaps(other.changed - {OWN}, point.used):
-            ranks.append(Rank.UNLOCKED)  # any step counts as a use of OWN, even a call of another method
-        else:
-            ranks.append(Rank.CONFLICTING if conflicts else Rank.UNLOCKED)
-    return _thin_out(ranks)
+def sees_partial_update(point: Point, second: Accesses, third: Accesses) -> bool:
+    """Return whether two calls read one thing that has just changed, and another that has yet to."""
+    reads = second.used - second.changed, third.used - third.changed
+    return not (point.latest.changed.isdisjoint(reads[0]) or point.after.changed.isdisjoint(reads[1]))
 
 
-def find_partial_updates(writer: Footprint, first_read: Set[str], second_read: Set[str]) -> set[int]:
-    """Return the points at which two reads may see half of an update.
-
-    There, the writer has just changed a part in `first_read`, and will later change one in `second_read`.
-    """
-    points: set[int] = set()
-    later = writer.end.just_changed
-    for number, point in reversed(list(enumerate(writer.points))):
-        if overlaps(point.just_changed, first_read) and overlaps(later, second_read):
-            points.add(number)
-        later |= point.just_changed
-    return points
+def may_come_between(point: Point, second: Accesses, third: Accesses) -> bool:
+    """Return whether one of two calls conflicts with the latest access, and the other with a later one."""
+    orders = (second, third), (third, second)
+    return any(one.conflicts(point.latest) and other.conflicts(point.after) for one, other in orders)
 
 
-def _thin_out(ranks: Sequence[Rank]) -> list[Rank]:
-    """Most races span several points, so demote all but a few evenly spaced ones of a conflicting series."""
-    thinned: list[Rank] = []
-    for rank, group in groupby(ranks):
-        length = len(list(group))
-        spacing = ceil(length / _POINTS_PER_SERIES) if rank is Rank.CONFLICTING else 1
-        thinned += [rank if offset % spacing == spacing // 2 else Rank.SIMILAR for offset in range(length)]
-    return thinned
+@dataclass
+class _Segment:
+    """What a call does between two points."""
+
+    used: set[str] = field(default_factory=set)
+    written: set[str] = field(default_factory=set)
+    passed: set[str] = field(default_factory=set)
+    """The names whose objects were operands of an instruction that may change them, such as a call."""
+    locks: list[Lock] = field(default_factory=list)
+    """The locks that it has acquired, and those of earlier calls that it has released."""
+    has_released: bool = False
+    place: Hashable = None
+    """Its last instruction."""
 
 
 class ProbeChoices(PairChoices):
-    """Runs client 1 alone, and follows its last call.
+    """Runs client 1 alone, and follows its call at `position`, which is its last."""
 
-    Args:
-        calls: The number of calls of client 1.
-        observe: Takes a fingerprint.
-        start: The state before the last call.
-        member: The attribute that the client itself reads or writes.
-        variables: The names that some client writes, so that reading them is a step.
-    """
-
-    def __init__(
-        self, calls: int, observe: Observe, start: Fingerprint, member: str, variables: Set[str]
-    ) -> None:
-        super().__init__(calls, None, observe)
-        self._is_alone = True
-        """Whether client 1 could always run, and nothing else but client 2 could."""
-        self.is_complete = start.is_complete
+    def __init__(self, position: int, observe: Observe) -> None:
+        super().__init__(position, None, observe)
         self.on_instruction = self._note_instruction
-        self._take, self._start, self._variables = observe, start, variables
-        self._aliases = set(start.aliases)
-        self._path: list[tuple[str, int]] = []
-        self._points: list[Progress] = []
-        self._entry: Entry | None = None
-        self._acquisitions: list[Lock] = []
-        self._held = start.held
-        self._loaded = {OWN, member}
-        """The names that have been read. They count as used from the next step or truth test on."""
-        self._used: frozenset[str] = frozenset()
-        self._used_before_step = self._used
-        self._written: set[str] = set()
-        self._changed: set[str] = set()
-        self._just_changed: set[str] = set()
-        self._has_begun = False
-        self._state = start
-        """The latest fingerprint."""
+        self._take = observe
+        self._start: Fingerprint | None = None
+        self._held: frozenset[Lock] = frozenset()
+        self._segments = [_Segment()]
+        self._ends: list[tuple[Preemption, frozenset[Lock]]] = []
+        """The point at the end of each segment, with the locks that the call holds there."""
+        self._is_alone = True
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
-        if self.is_past_prefix:
+        option = super().choose(options, actors)
+        if self.has_begun:
             self._is_alone &= options == 2 and sorted(actors) == ["client 1", SECOND_CLIENT]
-            self._is_alone &= len(self._points) < _MAX_POINTS
-            if len(self._points) < _MAX_POINTS:
-                self._note_locks()
-                self._points.append(self._note_progress())
-                self._just_changed.clear()
-        return super().choose(options, actors)
-
-    def build_footprint(self, paths: dict[object, int], subject: Subject) -> Footprint:
-        """Return the footprint after the run. `paths` numbers the paths, and is extended."""
-        is_alone = self._is_alone and self.final is not None and not subject.own_work.total()
-        self._used |= self._loaded
-        noticed = self._build_progress(self._held)
-        self._note_state(self.final or self._start)
-        end = self._build_progress(self._state.held)
-        points = [point._replace(used=self._add_aliases(point.used)) for point in self._points]
-        if not self.is_complete:  # without a fingerprint at each point, any use may have been the change
-            unnoticed = end.changed - noticed.changed
-            points = [point._replace(changed=point.changed | (unnoticed & point.used)) for point in points]
-            end = end._replace(just_changed=noticed.just_changed | unnoticed)
-        entry = self._entry and self._entry._replace(used=self._add_aliases(self._entry.used))
-        # the locks of tasks are fair: a waiter gets in at the next `await`, or before the next acquisition
-        has_unlocked_end = bool(points) and not points[-1].locks
-        return Footprint(
-            paths.setdefault(tuple(self._path), len(paths)),
-            tuple(points),
-            end._replace(used=self._add_aliases(end.used)),
-            entry,
-            frozenset(self._acquisitions),
-            hands_over=subject.are_tasks and (len(self._acquisitions) > 1 or has_unlocked_end),
-            is_alone=is_alone,
-            is_exact=is_alone and self.is_complete and subject.has_loop == subject.are_tasks,
-        )
+            self._is_alone &= len(self._ends) < _MAX_POINTS
+            if SECOND_CLIENT in actors and len(self._ends) < _MAX_POINTS:
+                start = self._note_locks()
+                self._ends.append(
+                    (Preemption(self._point, actors.index(SECOND_CLIENT)), self._held - start.held)
+                )
+                self._segments.append(_Segment())
+        return option
 
     def _note_instruction(self, frame: FrameType, points: SchedulingPoints) -> None:
-        if not self._has_begun:
-            if not self.is_past_prefix:
-                return
-            self._has_begun = True
-            self._note_progress()
-        if len(self._points) >= _MAX_POINTS:
-            return
-        self._note_locks()
-        offset, code = frame.f_lasti, frame.f_code
-        if name := points.names.get(offset):
-            self._loaded.add(EVERYTHING if name in _REFLECTIVE_NAMES else name)
-        if offset in points.unconditional or name in self._variables:
-            self._path.append((points.location, offset))
-            self._used_before_step, self._used = self._used, self._used | self._loaded
-            written = points.writes.get(offset) or find_mutations(code).get(offset)
-            if written and code.co_name != "__init__":  # a new object is not shared yet
-                self._written.add(written)
-        elif offset in points.truth_tests:
-            self._used |= self._loaded
+        offset = frame.f_lasti
+        if (self._start or self.has_begun) and (operands := _find_operands(points).get(offset)):
+            self._note_locks()
+            segment = self._segments[-1]
+            segment.used |= operands.used
+            segment.written |= operands.written
+            segment.passed |= operands.passed
+            segment.place = points, offset
 
-    def _note_locks(self) -> None:
-        held = self._locks.list_held()
-        if acquired := sorted(held - self._held):
-            if not self._acquisitions and len(acquired) == 1:
-                progress = self._note_progress()
-                if not progress.changed and len(progress.locks) == 1:
-                    self._entry = Entry(acquired[0], self._used_before_step, len(self._points))
-            self._acquisitions += acquired
-        self._held = held
+    def _note_locks(self) -> Fingerprint:
+        """Add the changes of locks to the current segment, and return the state before the call."""
+        if self._start is None:
+            self._start = self._take(self.instance, self._locks)  # this also finds the locks
+            self._held, self.clock.was_read = self._start.held, False
+        if (held := self._locks.list_held()) != self._held:
+            self._segments[-1].locks += sorted((held - self._held) | (self._start.held & self._held - held))
+            self._segments[-1].has_released |= not held >= self._held
+            self._held = held
+        return self._start
 
-    def _note_progress(self) -> Progress:
-        """Return the progress so far.
+    def build_footprint(self, start: Fingerprint, member: str, *, are_tasks: bool) -> Footprint:
+        """Return the footprint after the run. `member` is the attribute that the client itself uses."""
+        final, segments = self.final or start, self._segments
+        segments[0].used |= {OWN, member}
+        if self._start:
+            segments[-1].locks += sorted(final.held ^ start.held)
+        steps, inputs = _resolve_names(segments, start, final)
+        before = list(accumulate(steps, Accesses.join))
+        after = list(accumulate(reversed(steps), Accesses.join))[::-1]
+        entries: dict[Lock, Accesses] = {}
+        for segment, accesses in zip(segments, before, strict=True):
+            entries |= {lock: accesses for lock in segment.locks if lock not in entries}
+        # the locks of tasks are fair, so a waiter gets in between two critical sections
+        hands_over = are_tasks and sum(len(segment.locks) for segment in segments) > 1
+        points, rounds = [], Counter[Hashable]()
+        for number, (preemption, locks) in enumerate(self._ends):
+            segment = segments[number]
+            rounds[segment.place] += 1
+            latest = before[number] if segment.has_released else steps[number]
+            points.append(
+                Point(
+                    preemption,
+                    before[number],
+                    after[number + 1],
+                    latest if rounds[segment.place] <= _MAX_ROUNDS else Accesses(),
+                    frozenset() if hands_over else locks,
+                )
+            )
+        return Footprint(
+            tuple(points), before[-1], inputs, tuple(entries.items()), self._is_alone and bool(self.final)
+        )
 
-        The first fingerprint finds the locks. Further ones serve to skip preemptions, so they are taken only
-        while the footprint can still be exact.
-        """
-        if self._state is self._start or (self.is_complete and self._is_alone):
-            self._note_state(self._take(self._instance, self._locks))
-        return self._build_progress(self._locks.list_held())
 
-    def _note_state(self, state: Fingerprint) -> None:
-        self.is_complete &= state.is_complete
-        self._aliases |= state.aliases
-        self._just_changed |= state.list_differences(self._state)
-        self._state = state
+def _resolve_names(
+    segments: Sequence[_Segment], start: Fingerprint, final: Fingerprint
+) -> tuple[list[Accesses], frozenset[str]]:
+    """Return the accesses of each segment, and the inputs.
 
-    def _build_progress(self, held: frozenset[Lock]) -> Progress:
-        for written in self._written:  # an object may have been replaced by an equal one
-            parts = self._state.parts.items()
-            self._just_changed.update(name for name, part in parts if written == name or written in part)
-        self._written.clear()
-        self._changed |= self._just_changed
-        locks = held ^ self._start.held
-        return Progress(self._used, frozenset(self._changed), locks, frozenset(self._just_changed))
+    If a part has changed without a visible write, any segment that passed it may have changed it.
+    """
+    aliases = start.aliases | final.aliases
 
-    def _add_aliases(self, names: Iterable[str]) -> frozenset[str]:
+    @cache
+    def expand(names: frozenset[str]) -> frozenset[str]:
         reached = set(names)
-        while more := {target for name, target in self._aliases if name in reached} - reached:
+        if not reached.isdisjoint(_REFLECTIVE_NAMES):
+            reached |= final.parts.keys()
+        while more := {target for name, target in aliases if name in reached} - reached:
             reached |= more
         return frozenset(reached)
+
+    changed = final.list_differences(start)
+    uses = [(expand(frozenset(segment.used)), expand(frozenset(segment.passed))) for segment in segments]
+    written = set().union(*(segment.written for segment in segments))
+    unexplained = changed.difference(written, *(passed for _, passed in uses))
+    mutated = (changed - written) | final.hidden
+    steps = []
+    for segment, (used, passed) in zip(segments, uses, strict=True):
+        changes = frozenset([*segment.written, *(passed & mutated), *unexplained, *segment.locks])
+        steps.append(Accesses(used | changes, changes))
+    return steps, frozenset().union(*(used for used, _ in uses))
+
+
+@lru_cache(maxsize=1024)
+def _find_operands(points: SchedulingPoints) -> dict[int, _Segment]:
+    """Return the names that each instruction may access, by its offset.
+
+    These are the names that its line has mentioned so far. A local variable stands for those of the line that
+    assigned it, as after `items = self._items`.
+    """
+    by_line: defaultdict[object, set[str]] = defaultdict(set)
+    by_variable: defaultdict[str, set[str]] = defaultdict(set)
+    chains: defaultdict[object, list[set[str]]] = defaultdict(list)  # the parts of `a.b[key]` begin together
+    operands, counters, previous = {}, set[str](), ""
+    for instruction in dis.get_instructions(points.code):
+        kind, offset, place = instruction.opname, instruction.offset, instruction.positions or dis.Positions()
+        names, chain = by_line[place.lineno], chains[place.lineno, place.col_offset]
+        variables = instruction.argval if type(instruction.argval) is tuple else [instruction.argval]
+        if kind.startswith("STORE_FAST"):
+            by_variable[variables[0]] |= names
+        elif kind.startswith("LOAD_FAST"):
+            chain.append(set().union(*(by_variable[one] for one in variables)))
+            names |= chain[-1]
+        elif (previous, kind) == ("COPY", "LOAD_ATTR") or (kind == "STORE_ATTR" and variables[0] in counters):
+            counters ^= {variables[0]}  # the two ends of `self.hits += 1`
+            operands[offset] = _Segment(set(), {variables[0]})
+        elif name := points.names.get(offset):
+            names.add(name)
+            chain.append({name})
+            is_shared_write = offset in points.writes and points.code.co_name != "__init__"
+            operands[offset] = _Segment({name}, {name} if is_shared_write else set())
+        elif offset in points.unconditional or offset in points.truth_tests:
+            used = {OWN, *names}
+            segment = operands[offset] = _Segment(used, passed=used if kind.startswith(_MUTATING) else set())
+            if kind in ("STORE_SUBSCR", "DELETE_SUBSCR") and chain:
+                segment.written = chain[-1]
+            elif kind == "CALL" and len(chain) > 1 and not MUTATORS.isdisjoint(chain[-1]):
+                segment.written = chain[-2]
+        previous = kind
+    return operands

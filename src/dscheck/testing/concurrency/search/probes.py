@@ -1,70 +1,107 @@
-"""Finds the states that a few calls reach, and the footprint of each call in each of them.
+"""Runs single calls in given states, to learn their footprints and the branches that they take.
 
-A *probe* runs one call alone, after a prefix of calls. `footprints` defines footprints and parts.
+A *probe* runs one call alone, after a prefix of calls. Calls are identified by their *number*, an index into
+`Prober.calls`.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple, TypeVar
+from typing import NamedTuple
 
-from dscheck.testing.concurrency.budget import Budget
+from dscheck.testing.concurrency.clients import SetupBlockedError
 from dscheck.testing.concurrency.execution import Subject
 from dscheck.testing.concurrency.objects.introspection import is_among
-from dscheck.testing.concurrency.objects.operations import SETTER, CallRecord, MethodCall, takes_result
-from dscheck.testing.concurrency.search.footprints import EVERYTHING, Footprint, ProbeChoices
+from dscheck.testing.concurrency.objects.operations import (
+    PASS_TIME,
+    SETTER,
+    CallRecord,
+    MethodCall,
+    ProgramWithSetup,
+    takes_result,
+)
+from dscheck.testing.concurrency.search.fingerprints import Fingerprint, Locks, take_fingerprint
+from dscheck.testing.concurrency.search.footprints import Accesses, Footprint, ProbeChoices
 from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
-from dscheck.testing.concurrency.search.states import Fingerprint, Locks, take_fingerprint
-
-_T = TypeVar("_T")
 
 Prefix = tuple[int, ...]
-"""The calls that lead to a state. A call's *number* is its index in the prober's list of calls."""
-_NO_STATE: Final = Fingerprint({}, frozenset(), frozenset(), is_complete=False)
+"""The calls that lead to a state."""
+_Inputs = tuple[tuple[str, ...], bool]
+"""The names of parts, and whether the clock is an input too."""
 
 
-class _State(NamedTuple):
+class State(NamedTuple):
+    """The object after a prefix."""
+
     fingerprint: Fingerprint
     time: float
 
-    def project(self, names: Iterable[str]) -> Hashable:
-        """Return a value that is equal for states that agree in these parts."""
-        return tuple(map(self.fingerprint.parts.get, names)), self.fingerprint.held, self.time
+    def project(self, inputs: _Inputs) -> Hashable:
+        """Return a value that is equal for states that agree in these inputs."""
+        names, has_time = inputs
+        return tuple(map(self.fingerprint.parts.get, names)), self.fingerprint.held, has_time and self.time
 
 
 @dataclass(frozen=True, eq=False)
 class Probe:
-    """One call that has run alone. It stands for all states that agree in the parts which it used."""
+    """One call that has run alone. It stands for all states that agree in its inputs."""
 
     footprint: Footprint
     behaviour: int
-    """A number that is equal for probes with the same footprint and the same kind of outcome."""
-    after: _State | None
-    """The resulting state, or None if the call did not end."""
-    is_complete: bool
-    """Whether equal fingerprints are certain to be the same state."""
+    """A number that is equal for calls with the same instructions, changed parts and kind of outcome."""
+    changes_state: bool
+    may_change_hidden_state: bool
+    reads_clock: bool
+    name_count: int
+    """The number of written names that were known. Each new one adds points."""
 
 
 class Prober:
-    """Runs single calls after a prefix, and caches the results until more is known about the code."""
+    """Runs single calls after a prefix, and caches the results.
 
-    def __init__(self, subject: Subject, checker: ProgramChecker, calls: Sequence[MethodCall]) -> None:
-        self.used_names: defaultdict[int, set[str]] = defaultdict(set)
-        """By the number of a call, the parts that it has used in any state."""
-        self.changed_names: defaultdict[int, set[str]] = defaultdict(set)
-        self._reported_names: defaultdict[int, set[str]] = defaultdict(set)
-        """The visible parts that it has used when it returned something other than None."""
-        self._subject, self._checker, self._calls = subject, checker, calls
-        self._paths: dict[object, int] = {}
+    Args:
+        subject: The object.
+        checker: Runs programs.
+        calls: The calls that clients make. Prefixes may have further ones.
+        max_calls: The maximum number of calls of a client.
+    """
+
+    def __init__(
+        self, subject: Subject, checker: ProgramChecker, calls: Sequence[MethodCall], max_calls: int
+    ) -> None:
+        self.calls, self.client_calls, self.max_calls = list(calls), range(len(calls)), max_calls
+        self.accesses: defaultdict[int, Accesses] = defaultdict(Accesses)
+        """By the number of a call, its inputs, locks and changes in all states."""
+        self._subject, self._checker = subject, checker
         self._behaviours: dict[Hashable, int] = {}
+        self._instructions: defaultdict[str, set[Hashable]] = defaultdict(set)
         self._name_count = -1
-        self._states: dict[Prefix, _State] = {}
-        self._by_prefix: dict[tuple[Prefix, int], Probe] = {}
-        self._by_parts: defaultdict[int, dict[tuple[str, ...], dict[Hashable, Probe]]] = defaultdict(dict)
-        """The reusable probes: by call, then by the names of the parts used, then by their contents."""
+        self._states: dict[Prefix, State | None] = {}
+        self._by_prefix: dict[tuple[Prefix, int], Probe | None] = {}
+        self._by_parts: defaultdict[int, dict[_Inputs, dict[Hashable, Probe]]] = defaultdict(dict)
+        """The reusable probes: by call, then by their inputs, then by the values of those."""
+
+    def add_calls(self, calls: Sequence[MethodCall]) -> Prefix:
+        """Return numbers for more calls."""
+        self.calls += calls
+        return tuple(range(len(self.calls) - len(calls), len(self.calls)))
+
+    def build_program(
+        self, prefix: Prefix, first: Sequence[int] = (), second: Sequence[int] = ()
+    ) -> ProgramWithSetup:
+        """Return the program in which two clients make calls after a prefix.
+
+        Client 1 makes a short prefix itself, so that it owns the locks and results. A long one is the setup.
+        """
+        calls, own = [self.calls[one] for one in prefix], [self.calls[one] for one in first]
+        room = max(self.max_calls - max(len(own), 1), 0)
+        is_whole = len(calls) <= room or not self._checker.allows_setup
+        split = 0 if is_whole else len(calls) - (room if any(map(takes_result, own)) else 0)
+        split = max([split, *(at + 1 for at, call in enumerate(calls) if call[0] == PASS_TIME)])
+        return ProgramWithSetup([calls[split:] + own, [self.calls[one] for one in second]], calls[:split])
 
     def observe(self, instance: object, locks: Locks) -> Fingerprint:
         """Take a fingerprint, and count that as work."""
@@ -72,114 +109,83 @@ class Prober:
         self._subject.work.add_fingerprint(sum(map(len, fingerprint.parts.values())))
         return fingerprint
 
-    def list_reads(self, number: int) -> set[str]:
-        """Return the parts that a call may show in its result, and has never changed."""
-        return self._reported_names[number] - self.changed_names[number]
-
-    def find_states(self, depth: int, budget: Budget) -> tuple[dict[Prefix, list[Probe]], int]:
-        """Return the probes of all calls after a shortest prefix of each state, and the number of states.
-
-        The budget may end before all states are probed.
-        """
-        for number in range(len(self._calls)):  # a first run finds the names that the call uses and writes
-            self._subject.run_concurrently([[self._calls[number]]], PairChoices(1), is_discovering=True)
-        while True:
-            name_count = self._subject.scope.name_count
-            found = self._search(depth, budget)
-            if name_count == self._subject.scope.name_count or budget.is_spent:
-                return found
-
-    def _search(self, depth: int, budget: Budget) -> tuple[dict[Prefix, list[Probe]], int]:
-        initial = self._get_state(())
-        seen: set[Hashable] = {(initial.fingerprint.key, initial.time)}
-        probed: dict[Prefix, list[Probe]] = {}
-        level: list[Prefix] = [()]
-        lookalikes: list[Prefix] = []  # their fingerprint is known, but hidden state may differ; tried last
-        found = 1
-        while level:
-            longer: list[Prefix] = []
-            for prefix in level:
-                if prefix and budget.is_spent:
-                    break
-                probed[prefix] = [self.probe(prefix, number) for number in range(len(self._calls))]
-                for number, probe in enumerate(probed[prefix] if len(prefix) < depth else ()):
-                    state = self._apply(prefix, probe)
-                    if state is not None and (state not in seen or not probe.is_complete):
-                        (lookalikes if state in seen else longer).append((*prefix, number))
-                        seen.add(state)
-                        found += 1
-            if not longer:
-                longer, lookalikes = lookalikes, []
-            level = interleave(longer, lambda prefix: tuple(self._calls[one][0] for one in prefix))
-        return probed, found
-
-    def probe(self, prefix: Prefix, number: int) -> Probe:
-        """Return what a call does after a prefix."""
-        state = self._get_state(prefix)
-        if (prefix, number) not in self._by_prefix:
-            tables = self._by_parts[number].items()
-            known = (table.get(state.project(names)) for names, table in tables)
-            self._by_prefix[prefix, number] = next(filter(None, known), None) or self._run(prefix, number)
-        return self._by_prefix[prefix, number]
-
-    def _get_state(self, prefix: Prefix) -> _State:
-        if self._name_count != self._subject.scope.name_count:  # choices and fingerprints depend on it
-            self._name_count = self._subject.scope.name_count
-            for cache in (self._states, self._by_prefix, self._by_parts):
-                cache.clear()
+    def get_state(self, prefix: Prefix) -> State | None:
+        """Return the state after a prefix, or None if one of its calls does not end."""
+        if self._name_count != len(self._subject.scope.used_names):  # fingerprints have the named globals
+            self._name_count = len(self._subject.scope.used_names)
+            self._states.clear()
         if prefix not in self._states:
-            choices = PairChoices(len(prefix), None, self.observe)
-            calls = self._subject.run_concurrently([[self._calls[one] for one in prefix]], choices)
-            self._states[prefix] = _State(choices.final or _NO_STATE, calls[-1].end_time if calls else 0.0)
+            choices = PairChoices(0, None, self.observe)
+            program = self.build_program(prefix)
+            try:
+                calls = self._subject.run_concurrently(ProgramWithSetup(program[:1], program.setup), choices)
+            except SetupBlockedError:
+                calls = []
+            has_ended = choices.final and all(call.completed is not None for call in calls)
+            self._states[prefix] = (
+                State(choices.final, choices.clock.now) if choices.final and has_ended else None
+            )
         return self._states[prefix]
 
-    def _run(self, prefix: Prefix, number: int) -> Probe:
-        subject, call, state = self._subject, self._calls[number], self._states[prefix]
-        member = call[0].removesuffix(SETTER)
-        choices = ProbeChoices(
-            len(prefix) + 1, self.observe, state.fingerprint, member, subject.scope.written_names
+    def probe(self, prefix: Prefix, number: int, *, with_points: bool = False) -> Probe | None:
+        """Return what a call does after a prefix, or None if it cannot begin.
+
+        The points of a cached probe may be out of date, unless `with_points` is set.
+        """
+        scope, probe = self._subject.scope, self._by_prefix.get((prefix, number))
+        if not probe and (state := self.get_state(prefix)):
+            known = (table.get(state.project(inputs)) for inputs, table in self._by_parts[number].items())
+            probe = next(filter(None, known), None)
+        if not probe or (with_points and probe.name_count != len(scope.written_names)):
+            name_count = None
+            while name_count != (name_count := scope.name_count):  # a first run discovers functions and names
+                probe = self._run(prefix, number)
+        self._by_prefix[prefix, number] = probe
+        return probe
+
+    def find_new_instructions(self, calls: Sequence[CallRecord]) -> frozenset[Hashable]:
+        """Return the instructions that calls have executed, but no probe of the same member."""
+        known = self._instructions
+        return frozenset().union(
+            *(one.instructions - known[one.call[0]] for one in calls if one.call[0] in known)
         )
-        last = self._checker.run_alone([[*(self._calls[one] for one in prefix), call], []], choices)[-1]
-        footprint = choices.build_footprint(self._paths, subject)
-        behaviour = call[0], footprint, _classify_outcome(last)
+
+    def _run(self, prefix: Prefix, number: int) -> Probe | None:
+        if (state := self.get_state(prefix)) is None:
+            return None
+        name_count = self._subject.scope.name_count
+        program, call, start = self.build_program(prefix, [number]), self.calls[number], state.fingerprint
+        choices = ProbeChoices(len(program[0]) - 1, self.observe)
+        try:
+            calls = self._checker.run_alone(program, choices)
+        except SetupBlockedError:
+            return None
+        if not choices.has_begun or name_count != self._subject.scope.name_count:
+            return None
+        footprint = choices.build_footprint(
+            start, call[0].removesuffix(SETTER), are_tasks=self._subject.are_tasks
+        )
+        last = next(one for one in reversed(calls) if one.call is call)
+        final, total = choices.final or start, footprint.total
+        changed = frozenset(final.list_differences(start) | (final.held ^ start.held))
+        instructions = frozenset().union(*(one.instructions for one in calls if one.index == last.index))
+        behaviour = call[0], instructions, changed, _classify_outcome(last)
         probe = Probe(
             footprint,
             self._behaviours.setdefault(behaviour, len(self._behaviours)),
-            _State(choices.final, last.end_time) if choices.final else None,
-            is_complete=choices.is_complete and not subject.own_work.total(),
+            changes_state=bool(changed),
+            may_change_hidden_state=not total.changed.isdisjoint(final.hidden),
+            reads_clock=choices.clock.was_read,
+            name_count=len(self._subject.scope.written_names),
         )
-        self.used_names[number] |= footprint.end.used if footprint.is_exact else {EVERYTHING}
-        self.changed_names[number] |= footprint.end.effects
-        if last.result is not None:
-            self._reported_names[number] |= footprint.end.used
-        if footprint.is_exact and EVERYTHING not in footprint.end.used and not takes_result(call):
-            names = tuple(sorted(footprint.end.used | footprint.end.changed))
-            self._by_parts[number].setdefault(names, {})[state.project(names)] = probe
+        self._instructions[call[0]] |= last.instructions
+        self.accesses[number] = self.accesses[number].join(
+            Accesses(footprint.inputs.union(lock for lock, _ in footprint.entries), total.changed)
+        )
+        if total.used.isdisjoint(final.hidden) and not takes_result(call):
+            inputs = tuple(sorted(footprint.inputs & {*start.parts, *final.parts})), probe.reads_clock
+            self._by_parts[number].setdefault(inputs, {})[state.project(inputs)] = probe
         return probe
-
-    def _apply(self, prefix: Prefix, probe: Probe) -> Hashable | None:
-        """Return a key for the state after a prefix and a call; None if the call does not end.
-
-        The probe may come from another state, so only the parts that it changed are taken from it.
-        """
-        if probe.after is None:
-            return None
-        after, changed = probe.after.fingerprint, probe.footprint.end.changed
-        parts = {name: part for name, part in after.parts.items() if name in changed}
-        before = self._get_state(prefix).fingerprint.parts
-        parts |= {name: part for name, part in before.items() if name not in changed}
-        return after._replace(parts=parts).key, probe.after.time
-
-
-def interleave(items: Iterable[_T], classify: Callable[[_T], Hashable]) -> list[_T]:
-    """Return the first item of each class, then the second of each, and so on."""
-    counts: Counter[Hashable] = Counter()
-    rounds: dict[int, list[_T]] = {}
-    for item in items:
-        key = classify(item)
-        rounds.setdefault(counts[key], []).append(item)
-        counts[key] += 1
-    return [item for members in rounds.values() for item in members]
 
 
 def _classify_outcome(call: CallRecord) -> Hashable:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
 from functools import partial
+from itertools import chain, islice
 from typing import Final, NoReturn
 
 from dscheck.common.formatting import plural
@@ -32,6 +34,7 @@ from dscheck.testing.concurrency.objects.snapshots import are_equivalent
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule, explore_schedules
 from dscheck.testing.concurrency.scheduling.scheduling_points import ExecutedLine
 from dscheck.testing.concurrency.scheduling.virtual_time import FULL_PATIENCE
+from dscheck.testing.concurrency.search.lines import LineCoverage
 from dscheck.testing.concurrency.search.pairs import PairChoices
 from dscheck.testing.concurrency.search.statistics import CallStatistics
 
@@ -63,6 +66,18 @@ class ProgramFailed(Exception):  # noqa: N818 - a test result, not an error
         return CheckFailed(add_detail(self._violation.build_verification(), self._interleaving), str(self))
 
 
+@dataclass
+class Trial:
+    """A program that is being checked under several schedules."""
+
+    program: Program
+    oracle: Oracle
+    was_hurried: bool = False
+    """Whether the clock was hurried in one of its runs, or in a replay that the oracle keeps."""
+    final_states: list[dict[str, FinalValue]] = field(default_factory=list)
+    """The public data that its runs have ended with."""
+
+
 class ProgramChecker:
     """Checks programs on one object.
 
@@ -81,6 +96,9 @@ class ProgramChecker:
         create_specification_oracle: Callable[[], Oracle] | None,
     ) -> None:
         self.statistics = CallStatistics()
+        self.lines = LineCoverage(subject)
+        self.allows_setup = create_specification_oracle is None
+        """False with a specification, which must see every call."""
         self.inexact_statistics: set[str] = set()
         """The attributes in which an update was lost, but which are named like statistics."""
         self.failure: ProgramFailed | None = None
@@ -89,8 +107,6 @@ class ProgramChecker:
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
         self._create_specification_oracle = create_specification_oracle
-        self._final_states: list[dict[str, FinalValue]] = []
-        """The public data that the runs of the current program have ended with."""
         self._endless_members: set[str] = set()
         """The members that have been seen to poll without end."""
 
@@ -101,7 +117,7 @@ class ProgramChecker:
         """
         written, deep_runs = self._subject.scope.written_names, schedules // _DEEP_SHARE
         self.warm_up(program)
-        oracle = self.begin(program)
+        trial = self.begin(program)
         run = partial(self._run_schedule, program)
         name_count = None
         while name_count != len(written):  # restart whenever new scheduling points are found
@@ -111,56 +127,62 @@ class ProgramChecker:
             ):
                 if len(written) > name_count:
                     break
-                self.check_run(program, oracle, choices, operations)
+                self._check_run(trial, choices, operations)
                 if budget.is_spent:
                     name_count = len(written)
                     break
-        self.end(oracle)
 
-    def check_as_pair(self, program: Program, budget: Budget) -> None:
-        """Run the schedules that the enumeration would, so that a program which it printed fails again."""
-        oracle, sequential = self.begin(program), PairChoices(1)
-        self.check_run(program, oracle, *self._run_schedule(program, sequential))
-        for preemption in sequential.alternatives:
-            if not budget.is_spent:
-                self.check_run(program, oracle, *self._run_schedule(program, PairChoices(1, preemption)))
-        self.end(oracle)
+    def check_as_pair(self, program: Program, schedules: int, budget: Budget) -> None:
+        """Run the schedules that the enumeration would, so that a program which it printed fails again.
+
+        At most `schedules` of them have two preemptions.
+        """
+        trial, sequential = self.begin(program), PairChoices()
+        self.check_schedule(trial, sequential)
+        preempted = [PairChoices(0, preemption) for preemption in sequential.alternatives]
+        twice = (Choices(schedule) for choices in preempted for schedule in choices.extend_schedule())
+        for choices in chain(preempted, islice(twice, schedules)):
+            if budget.is_spent:
+                break
+            self.check_schedule(trial, choices)
 
     def run_alone(self, program: Program, choices: Choices) -> list[CallRecord]:
         """Run a program in which one client makes all calls. Only a specification can reject that."""
-        oracle = self.begin(program)
-        operations = self._subject.run_concurrently(program, choices)
+        trial = self.begin(program)
         if self._create_specification_oracle:
-            self.check_run(program, oracle, choices, operations)
-        else:
-            self.statistics.add(operations)
+            return self.check_schedule(trial, choices)
+        operations = self.lines.run(program, choices)
+        self.statistics.add(operations)
         return operations
 
-    def begin(self, program: Program) -> Oracle:
-        """Count a new program, and return the oracle for its runs."""
+    def begin(self, program: Program) -> Trial:
+        """Count a new program, and return the state of its check."""
         self.statistics.programs += 1
         self._subject.was_hurried = False
-        self._final_states = []
-        return self._create_oracle(program)
+        return Trial(program, self._create_oracle(program))
 
-    def check_run(
-        self, program: Program, oracle: Oracle, choices: Choices, operations: Sequence[CallRecord]
-    ) -> None:
+    def check_schedule(self, trial: Trial, choices: Choices) -> list[CallRecord]:
+        """Run a program once, and return its calls. Raises ProgramFailed if that is a violation."""
+        self._subject.was_hurried = trial.was_hurried
+        operations = self.lines.run(trial.program, choices)
+        self._check_run(trial, choices, operations)
+        return operations
+
+    def _check_run(self, trial: Trial, choices: Choices, operations: Sequence[CallRecord]) -> None:
         """Count the latest run, and raise ProgramFailed if it is a violation."""
-        values = self._subject.final_values
+        program, oracle, values = trial.program, trial.oracle, self._subject.final_values
+        undecided = getattr(oracle, "undecided", 0)
         self.statistics.add(operations)
         if self._create_specification_oracle:
             self._subject.work.seconds += _SPECIFICATION_SECONDS
         if violation := oracle(operations):
             self._confirm(program, choices.schedule, operations, violation)
-        elif values not in self._final_states:
-            self._final_states.append(values)
-            if len(self._final_states) > 1:
+        elif values not in trial.final_states:
+            trial.final_states.append(values)
+            if len(trial.final_states) > 1:
                 self._check_final_state(program, choices.schedule, oracle)
-
-    def end(self, oracle: Oracle) -> None:
-        """Count the runs that the oracle of a program could not decide."""
-        self.statistics.undecided += getattr(oracle, "undecided", 0)
+        self.statistics.undecided += getattr(oracle, "undecided", 0) - undecided
+        trial.was_hurried = self._subject.was_hurried
 
     def _check_final_state(self, program: Program, schedule: Schedule, oracle: Oracle) -> None:
         """Raise ProgramFailed if a schedule loses an update of a public attribute."""
@@ -238,7 +260,7 @@ class ProgramChecker:
             self._subject.patience = patience
 
     def _run_schedule(self, program: Program, choices: Choices) -> tuple[Choices, list[CallRecord]]:
-        return choices, self._subject.run_concurrently(program, choices)
+        return choices, self.lines.run(program, choices)
 
     def _create_oracle(self, program: Program) -> Oracle:
         if self._create_specification_oracle:

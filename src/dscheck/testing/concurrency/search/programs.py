@@ -10,7 +10,7 @@ from dataclasses import is_dataclass
 from functools import partial
 from itertools import product
 from types import NoneType, SimpleNamespace, UnionType
-from typing import Any, Final, Union, get_args, get_origin, get_type_hints
+from typing import Any, Final, TypeVar, Union, get_args, get_origin, get_type_hints
 
 from hypothesis import HealthCheck, Phase, Verbosity, given, reject, settings
 from hypothesis import strategies as st
@@ -42,6 +42,29 @@ class Gives:
         return self._value
 
 
+class Raises:
+    """A function that raises ConnectionError, for use as an argument: `call(Raises())`.
+
+    Args:
+        later: Return an awaitable that yields to the event loop once before it raises.
+    """
+
+    def __init__(self, *, later: bool = False) -> None:
+        self._later = later
+
+    def __call__(self, *_: object, **__: object) -> Any:
+        if self._later:
+            return self._wait()
+        raise ConnectionError
+
+    def __repr__(self) -> str:
+        return "Raises(later=True)" if self._later else "Raises()"
+
+    async def _wait(self) -> None:
+        await asyncio.sleep(0)
+        raise ConnectionError
+
+
 _SMALL_DOMAINS: Final[dict[Any, SearchStrategy[Any]]] = {
     int: st.integers(0, 2),
     str: st.sampled_from("ab"),
@@ -49,6 +72,16 @@ _SMALL_DOMAINS: Final[dict[Any, SearchStrategy[Any]]] = {
     float: st.sampled_from([0.0, 1.0]),
 }
 """The domains are small so that clients often use the same key or value."""
+MAX_REPEATS: Final = 1_100
+"""A call is repeated at most this often to reach a threshold."""
+_FURTHER: Final = range(2, MAX_REPEATS + 2)
+_ORDERED_VALUES: Final[dict[SearchStrategy[Any], list[Any]]] = {
+    _SMALL_DOMAINS[int]: [0, 1, *_FURTHER],
+    _SMALL_DOMAINS[str]: ["a", "b", *map(str, _FURTHER)],
+    _SMALL_DOMAINS[bytes]: [b"a", b"b", *(b"%d" % number for number in _FURTHER)],
+    _SMALL_DOMAINS[float]: [0.0, 1.0],
+}
+"""Clients use the first two values of a domain. The others fill the object with distinct keys."""
 _UNTYPED_VALUES: Final = _SMALL_DOMAINS[int]
 """For parameters without a usable annotation."""
 _FUNCTION_NAMES: Final = frozenset(
@@ -107,16 +140,15 @@ class CallStrategies:
         self.skipped: dict[str, str] = {}
         """The reason for each member that cannot be called."""
         result_types = [_find_result_type(member.function) for member in members.values()]
-        known_values: dict[SearchStrategy[Any], list[Any]] = {
-            _SMALL_DOMAINS[int]: [0, 1],
-            _SMALL_DOMAINS[str]: ["a", "b"],
-            _SMALL_DOMAINS[bytes]: [b"a", b"b"],
-            _SMALL_DOMAINS[float]: [0.0, 1.0],
-        }
+        known = dict(_ORDERED_VALUES)
+        self._values: dict[str, list[list[Any]]] = {}
+        """By member, the values of each argument."""
         for name, member in members.items():
             try:
                 parts = _build_call_strategies(member.function, arguments, result_types)
-                self.examples[name] = [(name, *values) for values in _combine_values(parts, known_values)]
+                known |= {part: _find_values(part) for part in parts if part not in known}
+                self._values[name] = [known[part] for part in parts]
+                self.examples[name] = [(name, *values) for values in _combine_values(self._values[name])]
                 self.by_member[name] = st.tuples(st.just(name), *parts)
             except Exception as error:  # also from the constructor of an argument
                 reason = str(error).partition("\n")[0][:120]
@@ -127,15 +159,29 @@ class CallStrategies:
         del self.by_member[name]
         self.skipped[name] = reason
 
+    def list_distinct_calls(self, name: str) -> list[MethodCall]:
+        """Return calls of a member whose arguments differ from each other and from those of its examples."""
+        domains = self._values[name]
+        return [
+            (name, *(values[index if index < len(values) else 0] for values in domains))
+            for index in range(2, max(map(len, domains), default=0))
+        ]
 
-def _combine_values(
-    strategies: Sequence[SearchStrategy[Any]], known: dict[SearchStrategy[Any], list[Any]]
-) -> list[tuple[Any, ...]]:
-    """Return combinations of two values of each strategy. `known` caches the values."""
-    for strategy in strategies:
-        if strategy not in known:
-            known[strategy] = _find_values(strategy)
-    domains = [known[strategy] for strategy in strategies]
+    def list_examples(self, name: str) -> list[MethodCall]:
+        """Return the examples of a member and, if it takes a function, a call in which that raises."""
+        examples = self.examples[name]
+        failing = tuple(Raises(later=one._later) if type(one) is Gives else one for one in examples[0])
+        return [*examples, failing] if is_failing(failing) else examples
+
+
+def is_failing(call: MethodCall) -> bool:
+    """Return whether an argument of a call is a function that raises."""
+    return any(type(argument) is Raises for argument in call)
+
+
+def _combine_values(all_values: Sequence[Sequence[Any]]) -> list[tuple[Any, ...]]:
+    """Return combinations of the first two values of each argument."""
+    domains = [values[:2] for values in all_values]
     varied = [position for position, values in enumerate(domains) if len(values) > 1]
     if len(varied) <= _MAX_COMBINED:
         return list(product(*domains))
@@ -145,7 +191,7 @@ def _combine_values(
 
 
 def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
-    """Return the first example of a strategy, which is its simplest, and a short other one if it has any."""
+    """Return the first example of a strategy, which is its simplest, and a few others, the shortest first."""
     examples: dict[str, Any] = {}
 
     @_SIMPLEST
@@ -155,7 +201,7 @@ def _find_values(strategy: SearchStrategy[Any]) -> list[Any]:
 
     collect()
     first, *others = examples
-    return [examples[text] for text in (first, *sorted(others, key=lambda text: (len(text), text))[:1])]
+    return [examples[text] for text in (first, *sorted(others, key=lambda text: (len(text), text)))]
 
 
 def _build_call_strategies(
@@ -208,6 +254,9 @@ def _find_original(function: Any) -> Any:
 
 def _build_value_strategy(annotation: Any, result_types: list[Any], depth: int = 0) -> SearchStrategy[Any]:
     """Return a strategy for a few values of a type, or for LAST if another method returns that type."""
+    bound = annotation.__bound__ if isinstance(annotation, TypeVar) else None
+    if Callable in (bound, get_origin(bound)):
+        annotation = bound
     if Callable in (annotation, get_origin(annotation)):
         result = (get_args(annotation) or (None,))[-1]
         is_awaited = (get_origin(result) or result) in (Awaitable, Coroutine)

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 from textwrap import shorten
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.formatting import plural
@@ -19,27 +19,23 @@ from dscheck.testing.concurrency.objects.operations import (
     CallRecord,
 )
 
+_MIN_SCHEDULES: Final = 20
+
 
 class Coverage(NamedTuple):
-    """How much of the enumeration was done. A case is two calls in a state, of which one is preempted."""
+    """How far the enumeration got."""
 
     pairs: int
-    """The pairs of members whose likeliest preemptions ran in one case of each class. See `PairSearch`."""
+    """The pairs of members whose likeliest preemptions have run in some state."""
     all_pairs: int
-    cases: int
-    all_cases: int
     states: int
-    all_states: int
-
-    @property
-    def is_complete(self) -> bool:
-        return self.cases == self.all_cases and self.states == self.all_states
+    longest_prefix: int
+    was_cut: bool
 
     def __str__(self) -> str:
         return (
-            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods in their likeliest cases; "
-            f"{self.cases:,} of {plural(self.all_cases, 'case')} in full, "
-            f"from {self.states:,} of {plural(self.all_states, 'state')}"
+            f"{self.pairs:,} of {plural(self.all_pairs, 'pair')} of methods, "
+            f"from {plural(self.states, 'state')} after up to {plural(self.longest_prefix, 'call')}"
         )
 
 
@@ -82,6 +78,11 @@ class CallStatistics:
             or (second.call[0] == EXIT and first.client != second.client and _is_inside(first, second, made))
             for first, second in combinations(made, 2)
         )
+
+    @property
+    def is_short(self) -> bool:
+        """Whether the programs have run little more than one schedule each."""
+        return self.schedules < self.programs + _MIN_SCHEDULES
 
     @property
     def always_raised(self) -> dict[str, BaseException]:

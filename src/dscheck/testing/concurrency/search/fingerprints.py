@@ -1,4 +1,4 @@
-"""Fingerprints of the state that clients share, which show whether a step or a call has changed it.
+"""Fingerprints of the state that clients share, which show what a call has changed.
 
 A fingerprint consists of *parts*. A part holds the contents of all attributes and globals with one name,
 flattened into a tuple without addresses, so that it can be compared between runs.
@@ -13,13 +13,14 @@ import logging
 import re
 import sys
 import threading
+import weakref
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from functools import partial
-from itertools import chain, islice
+from itertools import chain
 from types import (
     BuiltinFunctionType,
     CellType,
@@ -39,10 +40,12 @@ from dscheck.testing.concurrency.objects.introspection import (
     is_among,
 )
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock
-from dscheck.testing.concurrency.scheduling.scheduling_points import OPAQUE_BUILTINS, TraceScope
+from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 
-_MAX_ITEMS: Final = 1_000
-"""The size limit of a fingerprint. That of a larger state is incomplete."""
+_MAX_LENGTH: Final = 2_000
+_MAX_PART_LENGTH: Final = 400
+_END_ITEMS: Final = 16
+"""Unless a fingerprint is thorough, it has only this many items at each end of a container."""
 _ATOMS: Final = frozenset(
     {
         NoneType,
@@ -90,18 +93,27 @@ Lock = tuple[str, int]
 class Fingerprint(NamedTuple):
     """The state of an object, and of the globals and class attributes that its code names."""
 
-    parts: Mapping[str, tuple[object, ...]]
+    parts: Mapping[str, tuple[Any, ...]]
     """The contents of the attributes and globals, by name. Traced code must name a part to reach it."""
     aliases: frozenset[tuple[str, str]]
     """Pairs (a, b) of names, where part a refers to an object whose contents are in part b."""
     held: frozenset[Lock]
+    hidden: frozenset[str]
+    """The parts with state that cannot be read, such as that of a generator or an object written in C."""
     is_complete: bool
-    """False if some state may be hidden, such as in a file, a generator or an object written in C."""
+    """Whether it is thorough, and shows all of the state."""
 
     @property
     def key(self) -> Hashable:
         """A value that is equal for equal states."""
         return frozenset(self.parts.items()), self.held
+
+    def list_numbers(self) -> set[float]:
+        """Return the numbers in the state, among which are its limits."""
+        items = (item for part in self.parts.values() for item in part if type(item) is tuple)
+        return {
+            float(item[0]) for item in items if item[1] is float or (item[1] is int and abs(item[0]) < 1e9)
+        }
 
     def list_differences(self, other: Fingerprint) -> set[str]:
         """Return the names of the parts that differ, apart from their locks."""
@@ -124,16 +136,24 @@ class Locks:
         return frozenset([name for name, lock in self._found.values() if _is_held(lock)])
 
 
-def take_fingerprint(instance: object, locks: Locks, scope: TraceScope) -> Fingerprint:
-    """Return the current state, without the addresses of objects."""
+def take_fingerprint(
+    instance: object, locks: Locks, scope: TraceScope, *, is_thorough: bool = False
+) -> Fingerprint:
+    """Return the current state. Only a thorough fingerprint has the modules and classes that code names."""
     trace = sys.gettrace()
     sys.settrace(None)  # an ordered dict calls the `__hash__` of its keys
     try:
-        walk = _Walk(scope, locks)
+        walk = _Walk(scope, locks, is_thorough)
         walk.add_variables([(OWN, instance)])
         for namespace in list(scope.namespaces.values()):
             walk.add_variables(walk.list_named(namespace))
-        return Fingerprint(walk.parts, frozenset(walk.aliases), locks.list_held(), walk.is_complete)
+        return Fingerprint(
+            walk.parts,
+            frozenset(walk.aliases),
+            locks.list_held(),
+            frozenset(walk.hidden),
+            walk.is_complete and not walk.hidden,
+        )
     finally:
         sys.settrace(trace)
 
@@ -141,16 +161,16 @@ def take_fingerprint(instance: object, locks: Locks, scope: TraceScope) -> Finge
 class _Walk:
     """A breadth-first traversal of each variable, which lists values and numbers the other objects."""
 
-    def __init__(self, scope: TraceScope, locks: Locks) -> None:
+    def __init__(self, scope: TraceScope, locks: Locks, is_thorough: bool) -> None:
         self.parts: dict[str, tuple[object, ...]] = {}
         self.aliases: set[tuple[str, str]] = set()
-        opaque = scope.used_names.keys() & OPAQUE_BUILTINS  # such as `path.open`, or the object's own `open`
-        self.is_complete = not scope.hides_state and opaque <= scope.function_names
-        self._scope, self._locks = scope, locks
+        self.hidden: set[str] = set()
+        self.is_complete = is_thorough and not scope.hides_state
+        self._scope, self._locks, self._is_thorough = scope, locks, is_thorough
         self._seen: dict[int, tuple[tuple[str, int], object]] = {}
         """The place of each object: the name of its part, and its position there."""
         self._name = OWN
-        self._room = _MAX_ITEMS
+        self._room = _MAX_LENGTH
 
     def add_variables(self, variables: Iterable[tuple[str, object]]) -> None:
         """Add each variable to the part of its name. Attributes of traced objects count as variables too."""
@@ -164,7 +184,6 @@ class _Walk:
                 attributes = get_attributes(value)
                 pending += attributes.items()
                 self._seen[id(value)] = (self._name, len(data)), value
-                self.is_complete &= _is_transparent(cls)
                 self._add_values(data, [cls, *self._list_items(value)])
             else:
                 self._add_values(data, [value])
@@ -173,17 +192,17 @@ class _Walk:
         self.is_complete &= not pending
 
     def list_named(self, namespace: Mapping[str, Any]) -> list[tuple[str, object]]:
-        """Return the variables of a module or class that traced code mentions, but no constant functions."""
+        """Return the variables of a module or class that traced code mentions, but no constant code."""
         names, written = self._scope.used_names, self._scope.written_names
         return [
             (name, value)
             for name, value in list(namespace.items())
-            if name in names and (name in written or not _is_plain_function(value))
+            if name in names and (name in written or not self._is_constant(value))
         ]
 
     def _add_values(self, data: list[object], values: Iterable[object]) -> None:
         pending = deque(values)
-        while pending:
+        while pending and len(data) < (_MAX_LENGTH if self._is_thorough else _MAX_PART_LENGTH):
             value = pending.popleft()
             cls = type(value)
             if cls is str:
@@ -194,15 +213,12 @@ class _Walk:
                 place = self._seen[id(value)][0]
                 data.append(place)
                 self.aliases.add((self._name, place[0]))
-            elif len(data) + len(pending) > self._room:
-                self.is_complete = False
-                return
             else:
                 self._seen[id(value)] = (self._name, len(data)), value
                 contents = self._list_contents(value)
                 data.append((cls.__name__, len(contents), None))
-                self.is_complete &= len(contents) <= _MAX_ITEMS
-                pending += contents[:_MAX_ITEMS]
+                pending += contents
+        self.is_complete &= not pending
 
     def _list_contents(self, value: Any) -> list[object]:
         cls: Any = type(value)
@@ -221,6 +237,8 @@ class _Walk:
             return gc.get_referents(value)
         if is_among(cls, (MemberDescriptorType, GetSetDescriptorType)):  # the values are in the instances
             return []
+        if issubclass(cls, weakref.ref):
+            return [weakref.ref.__call__(value)]
         if cls is partial:
             return [value.func, value.args, value.keywords]
         if cls is threading.Condition:  # its other attributes are methods of the lock
@@ -229,28 +247,25 @@ class _Walk:
             return [value.fget if cls is property else value.__func__]
         if str(cls.__module__).startswith("dscheck."):  # a patched clock, or an argument
             return []
-        self.is_complete &= _is_transparent(cls)
         attributes = get_attributes(value)
         if issubclass(cls, asyncio.mixins._LoopBoundMixin):  # it is set when a task first waits
             attributes.pop("_loop", None)
         return [cls, *self._list_items(value), *chain.from_iterable(attributes.items())]
 
     def _list_items(self, value: Any) -> list[object]:
-        cls = type(value)
+        cls: Any = type(value)
+        if not _is_transparent(cls):
+            self.hidden.add(self._name)
         if issubclass(cls, dict):
             pairs = OrderedDict.items(value) if issubclass(cls, OrderedDict) else dict.items(value)
-            factory = (
-                [object.__getattribute__(value, "default_factory")] if issubclass(cls, defaultdict) else []
-            )
-            return [*factory, *(part for pair in islice(pairs, _MAX_ITEMS) for part in pair)]
+            return [len(pairs), *chain.from_iterable(self._abridge(list(pairs)))]
         base: Any = next((base for base in _CONTAINERS if issubclass(cls, base)), None)
-        items = list(islice(base.__iter__(value), _MAX_ITEMS + 1)) if base else []
-        if base not in (set, frozenset):
-            return items
-        if all(is_among(type(item), _ATOMS) for item in items):
-            return sorted(items, key=repr)
-        self.is_complete = False  # the order depends on addresses
-        return [len(items)]
+        items = list(base.__iter__(value)) if base else []
+        if base in (set, frozenset):  # the order of other items depends on addresses
+            atoms = sorted((item for item in items if is_among(type(item), _ATOMS)), key=repr)
+            self.is_complete &= len(atoms) == len(items)
+            return [len(items), *self._abridge(atoms)]
+        return [len(items), value.maxlen if base is deque else None, *self._abridge(items)]
 
     def _list_code_contents(self, value: Any) -> list[object]:
         """Return the variables that a module, class or function holds."""
@@ -268,14 +283,23 @@ class _Walk:
         bases = value.__bases__ if issubclass(cls, type) else ()
         return [*chain.from_iterable(self.list_named(vars(value))), *bases]
 
+    def _is_constant(self, value: Any) -> bool:
+        if type(value) is FunctionType:
+            return not (value.__closure__ or value.__defaults__ or vars(value))
+        return not self._is_thorough and issubclass(
+            type(value), type | ModuleType | property | BuiltinFunctionType
+        )
+
     def _is_stateless(self, value: object, package: str) -> bool:
         """Return whether untraced code, as far as it is used, changes only what it is given."""
-        names = self._scope.used_names.keys()
         if value is sys:
-            return names & vars(sys).keys() <= _STATELESS_IN_SYS
-        if value is builtins:
-            return names.isdisjoint(OPAQUE_BUILTINS)
-        return package in _STATELESS_MODULES or package == "dscheck"
+            return self._scope.used_names.keys() & vars(sys).keys() <= _STATELESS_IN_SYS
+        return value is not builtins and (package in _STATELESS_MODULES or package == "dscheck")
+
+    def _abridge(self, items: list[Any]) -> list[Any]:
+        if self._is_thorough or len(items) <= 2 * _END_ITEMS:
+            return items
+        return items[:_END_ITEMS] + items[-_END_ITEMS:]
 
 
 def _is_held(lock: Any) -> bool:
@@ -290,10 +314,6 @@ def _list_lock_contents(lock: Any) -> list[object]:
         return []
     spare_permits = max(getattr(lock, "_value", 0) - 1, 0)
     return [spare_permits, lock._cond if is_among(type(lock), _SEMAPHORES) else len(lock._waiters or ())]
-
-
-def _is_plain_function(value: Any) -> bool:
-    return type(value) is FunctionType and not (value.__closure__ or value.__defaults__ or vars(value))
 
 
 @cache_by_class

@@ -1,0 +1,130 @@
+"""Line coverage: which lines of the object have run, and which of them in a call that overlapped another."""
+
+from __future__ import annotations
+
+import inspect
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import groupby
+from types import CodeType, FrameType
+from typing import Final
+
+from dscheck.common.formatting import plural
+from dscheck.testing.concurrency.execution import Subject
+from dscheck.testing.concurrency.objects.introspection import is_under_test
+from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.scheduling.schedules import Choices
+from dscheck.testing.concurrency.scheduling.scheduling_points import SchedulingPoints
+from dscheck.testing.concurrency.scheduling.threads import current_actor
+
+_MAX_FUNCTIONS_SHOWN: Final = 5
+_MAX_RANGES_SHOWN: Final = 4
+
+_Instruction = tuple[SchedulingPoints, int]
+
+
+class LineCoverage:
+    """Runs programs, and collects the instructions that they execute."""
+
+    def __init__(self, subject: Subject) -> None:
+        self._subject = subject
+        self._executed: set[_Instruction] = set()
+        self._overlapped: set[_Instruction] = set()
+
+    def run(self, program: Program, choices: Choices) -> list[CallRecord]:
+        """Run a program, and fill in `CallRecord.instructions`."""
+        executed: defaultdict[tuple[str, int], set[_Instruction]] = defaultdict(set)
+        """By the actor, and the number of calls that had begun."""
+        follow, count = choices.on_instruction, 0
+
+        def note(frame: FrameType, points: SchedulingPoints) -> None:
+            nonlocal count
+            count += 1
+            executed[current_actor.get(), len(choices.operations)].add((points, frame.f_lasti))
+            if follow:
+                follow(frame, points)
+
+        choices.on_instruction = note
+        calls = self._subject.run_concurrently(program, choices)
+        self._subject.work.add_instructions(count)
+        is_concurrent = any(call.client for call in calls)
+        for (actor, begun), instructions in executed.items():
+            self._executed |= instructions
+            own = (calls[at] for at in reversed(range(begun)) if actor == f"client {calls[at].client + 1}")
+            if call := next(own, None):
+                call.instructions |= instructions
+            if not call or (is_concurrent and any(call.overlaps(one) for one in calls if one is not call)):
+                self._overlapped |= instructions
+        return calls
+
+    def list_constants(self) -> set[float]:
+        """Return the numbers in the functions that have run."""
+        functions = {points for points, _ in self._executed}
+        return {one for points in functions for one in points.code.co_consts if type(one) in (int, float)}
+
+    def describe_gaps(self, cls: type) -> Iterator[str]:
+        """Yield a text for the lines that never ran, and one for those that ran only alone.
+
+        The lines are those of the functions that calls have entered, and of the methods of the class.
+        """
+        executed, overlapped = _find_lines(self._executed), _find_lines(self._overlapped)
+        methods = dict.fromkeys(_iter_methods(cls))
+        entered = self._subject.scope.function_names  # this includes what only the factory runs
+        unused = [code for code in methods if code.co_name not in entered and not code.co_name.endswith("__")]
+        functions = sorted(
+            {*executed, *unused},
+            key=lambda code: (code not in methods, code.co_filename, code.co_firstlineno),
+        )
+        lines = {code: _list_lines(code) for code in functions}
+        never = {code: lines[code] - executed[code] for code in functions}
+        alone = {code: lines[code] & executed[code] - overlapped[code] for code in functions}
+        total = plural(sum(map(len, lines.values())), "line")
+        for gaps, text in ((never, "never ran"), (alone, "never ran beside another call")):
+            if missed := sum(map(len, gaps.values())):
+                places = [
+                    f"{code.co_qualname} {_format_ranges(gap, lines[code])}"
+                    for code, gap in gaps.items()
+                    if gap
+                ]
+                yield f"{missed:,} of {total} {text}: {_abridge(places, _MAX_FUNCTIONS_SHOWN, '; ')}"
+
+
+def _iter_methods(cls: type) -> Iterator[CodeType]:
+    definitions = {
+        name: one for base in cls.__mro__[::-1] if is_under_test(base) for name, one in vars(base).items()
+    }
+    for definition in definitions.values():
+        function = definition.fget if isinstance(definition, property) else definition
+        if inspect.isfunction(function) and inspect.isfunction(inner := inspect.unwrap(function)):
+            yield inner.__code__
+
+
+def _find_lines(instructions: Iterable[_Instruction]) -> defaultdict[CodeType, set[int]]:
+    offsets = defaultdict(set)
+    for points, offset in instructions:
+        offsets[points].add(offset)
+    lines: defaultdict[CodeType, set[int]] = defaultdict(set)
+    for points, found in offsets.items():
+        ranges = points.code.co_lines()
+        lines[points.code] |= {
+            line for start, end, line in ranges if line and not found.isdisjoint(range(start, end))
+        }
+    return lines
+
+
+def _list_lines(code: CodeType) -> set[int]:
+    """Return the lines of a function's body."""
+    lines = {line for _, _, line in code.co_lines() if line}
+    return lines - {code.co_firstlineno}
+
+
+def _format_ranges(gap: set[int], lines: set[int]) -> str:
+    """Return a text such as `12-15, 20`. Lines without code do not end a range."""
+    groups = [list(group) for is_gap, group in groupby(sorted(lines), gap.__contains__) if is_gap]
+    ranges = [f"{group[0]}-{group[-1]}" if group[1:] else str(group[0]) for group in groups]
+    return _abridge(ranges, _MAX_RANGES_SHOWN, ", ")
+
+
+def _abridge(texts: list[str], limit: int, separator: str) -> str:
+    more = [f"and {len(texts) - limit} more"] if len(texts) > limit else []
+    return separator.join(texts[:limit] + more)
