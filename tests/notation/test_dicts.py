@@ -43,6 +43,13 @@ from dscheck.checker.traces.itf import render_itf
 from dscheck.checker.traces.trace import Change
 from dscheck.testing import conforms
 
+ONES = defaultdict(lambda: 1)
+
+
+@dataclass(frozen=True)
+class Box:
+    labels: dict[str, int]
+
 
 class Orders(Model):
     orders: int = param(3)
@@ -126,7 +133,7 @@ class Clocks(Model):
     def tick(self, p: Peer):
         require(p not in p.clock)
         p.clock[p] = 1
-        p.broadcast(Gossip(clock=dict(p.clock)))
+        p.broadcast(Gossip(clock=p.clock))
 
     @receive
     def merge(self, p: Peer, m: Gossip):
@@ -223,6 +230,9 @@ def explore_step(step, declared=None, **options):
         (None, lambda d: next(iter(d)), True),
         (None, lambda d: tuple(d.values()), True),
         ({0: {1: 1, 2: 2}}, lambda d: dict(d[0]).popitem(), True),
+        ({1: 1, 2: 2, 3: 3}, lambda d: next(iter(d)) == 2, True),
+        ({0: (Box({"a": 1, "b": 2}),)}, lambda d: next(iter(d[0][0].labels)), True),
+        ({0: (OrderedDict(b=1, a=2),)}, lambda d: next(iter(d[0][0])), False),
         (OrderedDict({1: 1, 2: 2}), lambda d: next(iter(d)), False),
         (None, lambda d: choose(list(d)), False),
         (None, lambda d: (sum(d.values()), min(d), dict(d)), False),
@@ -231,9 +241,61 @@ def explore_step(step, declared=None, **options):
 def test_warns_of_a_step_that_depends_on_the_order(declared, read, depends):
     result = explore_step(lambda self: setattr(self, "x", read(self.d)), declared)
     assert (
-        any(text.startswith("go depends on the order of the keys in d") for text in result.mistakes)
-        is depends
+        any(text.startswith("go depends on the order of the keys in ") for text in result.mistakes) is depends
     )
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_samples_each_place_that_reads_the_keys_and_states_the_assumption(direct):
+    class Late(Model):
+        d: dict[int, int] = var({1: 0, 2: 0}, fixed_keys=False)
+        time: int = var(0)
+
+        @action
+        def tick(self):
+            require(self.time < 70)
+            self.time += 1 + sum(self.d.values())
+            if self.time == 57:
+                self.d[3] = next(iter(self.d))
+
+    result = explore(Late(), direct=direct)
+    assert result.mistakes[0].startswith("tick depends on the order")
+    assert "the keys of d are in sorted order" in result.account.assumptions
+
+
+def test_a_defaultdict_can_be_assigned_one_with_the_same_lambda():
+    def assign(factory):
+        return explore_step(lambda self: setattr(self, "d", defaultdict(factory, a=1)), ONES)
+
+    assert assign(lambda: 1).states == 2
+    with pytest.raises(ModelError, match="d keeps the default_factory of its declaration"):
+        assign(lambda: True)
+
+
+def test_a_proof_shows_no_second_step_if_an_invariant_raises():
+    class Raises(Orders):
+        is_known = None
+
+        @always
+        def needs_the_first(self):
+            return 1 not in self.status or self.status[0] != "lost"
+
+        def place(self, order: int):
+            require(order not in self.status and (order == 0 or 0 in self.status))
+            self.status[order] = "placed"
+
+        def forget(self, order: int):
+            require(self.status.get(order) == "placed" and len(self.status) == 1)
+            del self.status[order]
+
+        @action
+        def repeat(self):
+            require(2 in self.status)
+            self.status[1] = "placed"
+
+    lines = str(prove(Raises())).splitlines()
+    assert lines[0].endswith("needs_the_first() raises KeyError after repeat()")
+    assert [line for line in lines if line.endswith("  repeat()")] == ["  1  repeat()"]
 
 
 def test_a_counterexample_that_depends_on_the_order_has_the_warning():
@@ -252,11 +314,6 @@ def test_a_counterexample_that_depends_on_the_order_has_the_warning():
 
 class Cart(NamedTuple):
     items: dict[str, list[int]]
-
-
-@dataclass(frozen=True)
-class Box:
-    labels: dict[str, int]
 
 
 @pytest.mark.parametrize(
@@ -314,6 +371,11 @@ def change_in_record(self):
     self.x.items["a"].append(1)
 
 
+def read_missing_key_in_value(self):
+    self.x = (defaultdict(int),)
+    self.x[0]["key"]
+
+
 def contain_itself(self):
     self.d[1] = inner = []
     inner.append(inner)
@@ -324,13 +386,21 @@ def contain_itself(self):
     [
         (change_after_storing, r"log: a dict in \{\} changes after it is stored"),
         (change_in_record, r"\[\] is read-only, because it is part of a value"),
+        (read_missing_key_in_value, r"\{\} is read-only"),
+        (lambda self: json.dumps(self.d), r"json needs built-in containers"),
         (contain_itself, r"d\[1\]: a container contains itself"),
-        (lambda self: setattr(self, "e", self.d), "Generated.e and Generated.d refer to the same object"),
+        (
+            lambda self: setattr(self, "e", self.d),
+            r"at the end of go\(\): Generated.e and Generated.d refer to the same object",
+        ),
         (lambda self: self.e.update(a=(shared := []), b=shared), r"e\['b'\] and e\['a'\] refer to the same"),
         (lambda self: self.e.update(a=self.log), r"e\['a'\] and Generated.log refer to the same object"),
         (lambda self: setattr(self, "x", self.d), r"is a dict variable, .*; write dict\(...\) around it"),
-        (lambda self: setattr(self, "e", Counter()), r"e is declared as dict\(...\), and keeps that class"),
-        (lambda self: setattr(self, "e", None), r"None does not have; write dict\(...\)"),
+        (
+            lambda self: setattr(self, "e", Counter()),
+            r"e is declared as a dict, .*; write dict\(...\) around it",
+        ),
+        (lambda self: setattr(self, "e", None), r"cannot become None; to empty it, call clear\(\)"),
         (lambda self: self.e.update(a=bytearray()), r"e\['a'\]: bytearray\(b''\) is a bytearray"),
         (lambda self: self.e.update({object(): 1}), "a key of e: .* is compared by identity"),
         (

@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, MutableMapping
 from copy import deepcopy
+from types import FunctionType
 from typing import Any, Self
 
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
 from dscheck.checker.notation.frozen import find_builtin_class, get_factory, to_mutable
 from dscheck.checker.notation.held_objects import BorrowedContainer
 from dscheck.checker.notation.run import Collection, current_run, require_run
-from dscheck.checker.notation.values import NotAValue, format_value, key
+from dscheck.checker.notation.values import NotAValue, format_value
 from dscheck.common.errors import ModelError
 
 
@@ -71,11 +72,20 @@ class TrackedDict(NotAValue):
         """Return the object that the variable holds after `value` is assigned to it."""
         cls, factory = self._empty._builtin_class, get_factory(self._empty)
         is_table = isinstance(value, NotAValue) and not isinstance(value, TrackedDict)
-        if is_table or find_builtin_class(value) is not cls or key(get_factory(value)) != key(factory):
-            name, arguments = cls.__name__, "..." if factory is None else f"{factory.__name__}, ..."
+        if is_table or find_builtin_class(value) is not cls:
+            advice = (
+                f"write {cls.__name__}(...) around it"
+                if isinstance(value, dict)
+                else "to empty it, call clear()"
+            )
             raise ModelError(
-                f"{self._collection} is declared as {name}({arguments}), and keeps that class, which "
-                f"{format_value(value)} does not have; write {name}({arguments}) around it"
+                f"{self._collection} is declared as a {cls.__name__}, and cannot become "
+                f"{format_value(value)}; {advice}"
+            )
+        if _identify_factory(get_factory(value)) != _identify_factory(factory):
+            raise ModelError(
+                f"{self._collection} keeps the default_factory of its declaration, {format_value(factory)}; "
+                "assign a defaultdict with the same one, or call clear() and update(...)"
             )
         if isinstance(value, TrackedDict):
             return value
@@ -171,6 +181,14 @@ class TrackedDict(NotAValue):
 
     def __repr__(self) -> str:
         return f"<dict {self._collection}>" if current_run() is None else repr(self.to_builtin())
+
+
+def _identify_factory(factory: Any) -> object:
+    """Return an object that is the same for two lambdas with the same text and no free variables."""
+    if not isinstance(factory, FunctionType) or factory.__closure__ or factory.__defaults__:
+        return factory
+    code = factory.__code__
+    return code.co_code, code.co_names, repr(code.co_consts), id(factory.__globals__)
 
 
 def open_buffer(collection: Collection) -> EntryBuffer:

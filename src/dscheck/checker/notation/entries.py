@@ -9,12 +9,17 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
 from typing import Any, Final
 
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.frozen import FrozenMapping, freeze, thaw
+from dscheck.checker.notation.key_order import (
+    OTHER_ORDERS,
+    arrange,
+    note_use,
+    reordered_dicts,
+)
+from dscheck.checker.notation.key_order import describe_order_dependence as describe_order_dependence
 from dscheck.checker.notation.run import ABSENT, Collection, Place, Run
 from dscheck.checker.notation.values import check_value, key
 
@@ -22,25 +27,10 @@ Entry = Any
 """The value of a key's place."""
 
 MISSING: Final = object()
-_is_reversed: ContextVar[bool] = ContextVar("the keys of dicts are in reverse", default=False)
 
 
-@contextmanager
-def reversed_dicts() -> Iterator[None]:
-    """Let the runs in this block find the keys in reverse order, to test whether that matters."""
-    token = _is_reversed.set(True)
-    try:
-        yield
-    finally:
-        _is_reversed.reset(token)
-
-
-def describe_order_dependence(method: str, dicts: Iterable[str]) -> str:
-    return (
-        f"{method} depends on the order of the keys in {' or '.join(sorted(dicts))}, which are sorted at the "
-        "start of each step; use an OrderedDict for the order of insertion, choose(...) for any order, or "
-        "sorted(...) if that is the order that you mean"
-    )
+def reversed_dicts() -> Any:
+    return reordered_dicts(OTHER_ORDERS[0])
 
 
 def list_entries(frozen: FrozenMapping) -> dict[Any, Entry]:
@@ -88,18 +78,21 @@ class EntryBuffer:
         if self._whole is not None:
             return self._whole.get(name, MISSING)
         if name not in self._used and name not in self._removed and (entry := self._read(name)):
-            self._used[name] = self._thaw(entry[0])
+            self._used[name] = thaw(entry[0], self._collection.name)
         return self._used.get(name, MISSING)
 
     def put(self, name: Hashable, value: Any) -> None:
         """Assign a key, without observing it."""
-        entries = self.read_all() if self._is_ordered or self._whole is not None else self._used
-        entries[name] = value
+        if self._is_ordered:
+            self.read_all()
+        (self._used if self._whole is None else self._whole)[name] = value
 
     def remove(self, name: Hashable) -> None:
         """Remove a key that is present."""
-        if self._is_ordered or self._whole is not None:
-            del self.read_all()[name]
+        if self._is_ordered:
+            self.read_all()
+        if self._whole is not None:
+            del self._whole[name]
         else:
             self._used.pop(name, None)
             self._removed[name] = None
@@ -114,15 +107,19 @@ class EntryBuffer:
         """Return the variable as a built-in dict. The keys that this run has added come last."""
         if self._whole is None:
             stored = [(name, self._read(name)) for name in self._run.members(self._collection)]
-            if len(stored) > 1 and not self._is_ordered and self._note_order():
-                stored.reverse()
+            if not self._is_ordered:
+                stored = arrange(stored, self._collection.name)
             whole = self._empty.make_empty()
             for name, value in _list_items(self._collection, stored):
                 if name not in self._removed:
-                    whole[name] = self._used[name] if name in self._used else self._thaw(value)
+                    whole[name] = (
+                        self._used[name] if name in self._used else thaw(value, self._collection.name)
+                    )
             for name, value in self._used.items():
                 whole[name] = value
             self._whole = whole
+        elif len(self._whole) > 1 and not self._is_ordered:
+            note_use(self._collection.name)
         return self._whole
 
     def prepare_write(self, assigned: dict[Any, Any] | None) -> Callable[[], None]:
@@ -149,14 +146,6 @@ class EntryBuffer:
                 changes[place] = entry
         return lambda: self._write(changes)
 
-    def _thaw(self, value: Any) -> Any:
-        return thaw(value, self._note_order)
-
-    def _note_order(self) -> bool:
-        """Note that the run gets several keys in sorted order, and return whether to reverse them."""
-        self._run.sorted_dicts |= {self._collection.name}
-        return _is_reversed.get()
-
     def _freeze(self, place: Place, value: Any) -> Any:
         found: list[Any] = []
         frozen = restore_nodes(freeze(value, place, found), place)
@@ -175,7 +164,7 @@ class EntryBuffer:
         """Return whether reading a `defaultdict` may have inserted this entry."""
         if getattr(self._empty, "default_factory", None) is None or self._stored.get(place.key):
             return False
-        return key(entry[0]) == key(self._empty[place.key])
+        return key(entry[0]) == key(freeze(self._empty.make_empty()[place.key], place))
 
     def _had(self, name: Hashable) -> bool:
         """Return whether the state has a key, without observing its value."""

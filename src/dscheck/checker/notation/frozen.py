@@ -14,6 +14,8 @@ from typing import Any, ClassVar, Final, NoReturn
 
 from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.introspection import FrozenContainer, rebuild
+from dscheck.checker.notation.key_order import IN_VALUE, arrange
+from dscheck.checker.notation.run import require_run
 from dscheck.checker.notation.values import (
     MAX_DEPTH,
     CachedKey,
@@ -22,6 +24,7 @@ from dscheck.checker.notation.values import (
     format_value,
     in_order,
     is_value,
+    key,
 )
 from dscheck.common.errors import ModelError
 
@@ -34,9 +37,6 @@ _MUTATING_METHODS: Final = (
     *("reverse", "rotate", "sort", "add", "discard"),
     *("difference_update", "intersection_update", "symmetric_difference_update"),
 )
-
-_OrderHook = Callable[[], bool]
-"""Called for each sorted dict with several keys. It returns whether to reverse them."""
 
 
 class SortedSet(set[Any]):
@@ -73,14 +73,14 @@ class Frozen(FrozenContainer, CachedKey):
         """Return a mutable container: built-in methods such as `copy` and `|` call the class of `self`."""
         return cls._builtin_class(*arguments, **keywords)
 
-    def _thaw(self, is_reversed: _OrderHook) -> Any:
+    def _thaw(self, holder: str) -> Any:
         raise NotImplementedError
 
     def _reject_change(self, *_: object, **__: object) -> NoReturn:
         raise ModelError(
             f"{format_value(self)} is read-only, because it is part of a value, such as a record, a message "
-            "or an item of a list; change a copy from deepcopy(...) and store that, or declare a dict "
-            "variable, `x: dict[K, V] = var({})`"
+            "or an item of a list, or is in a variable that was not declared as a dict; change a copy from "
+            "deepcopy(...) and store that, or declare `x: dict[K, V] = var({})`"
         )
 
     def __copy__(self) -> Any:
@@ -112,7 +112,7 @@ class FrozenMapping(Frozen, dict[Any, Any]):
         return frozen
 
     def _content(self) -> Hashable:
-        return get_factory(self), tuple(self.items())
+        return get_factory(self), tuple(self._builtin_class.items(self))
 
     def with_items(self, items: Iterable[tuple[Any, Any]]) -> FrozenMapping:
         """Return a dict of the same class with other items, which must be values."""
@@ -123,15 +123,33 @@ class FrozenMapping(Frozen, dict[Any, Any]):
         factory = get_factory(self)
         return self._builtin_class() if factory is None else defaultdict(factory)
 
-    def _thaw(self, is_reversed: _OrderHook) -> dict[Any, Any]:
+    def _thaw(self, holder: str) -> dict[Any, Any]:
         thawed = self.make_empty()
-        reverses = len(self) > 1 and not isinstance(self, OrderedDict) and is_reversed()
-        for name, entry in reversed(self.items()) if reverses else self.items():
-            thawed[name] = thaw(entry, is_reversed)
+        for name, entry in self._list_items(holder):
+            thawed[name] = thaw(entry, holder)
         return thawed
 
+    def _list_items(self, holder: str) -> list[tuple[Any, Any]]:
+        items = list(self._builtin_class.items(self))
+        return items if isinstance(self, OrderedDict) else arrange(items, holder)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self.keys())
+
+    def __reversed__(self) -> Iterator[Any]:
+        return reversed(self.keys())
+
+    def keys(self) -> Any:
+        return dict(self._list_items(IN_VALUE)).keys()
+
+    def values(self) -> Any:
+        return dict(self._list_items(IN_VALUE)).values()
+
+    def items(self) -> Any:
+        return dict(self._list_items(IN_VALUE)).items()
+
     def __hash__(self) -> int:  # type: ignore[override]
-        return hash(frozenset(self.items()))
+        return hash(frozenset(dict.items(self)))
 
 
 class FrozenDict(FrozenMapping):
@@ -139,11 +157,9 @@ class FrozenDict(FrozenMapping):
 
 
 class FrozenDefaultDict(FrozenMapping, defaultdict[Any, Any]):
-    _builtin_class = defaultdict
+    """Reading a missing key would insert it, and is refused like any other change."""
 
-    def __missing__(self, name: Any) -> Any:
-        """Return the default, without inserting it."""
-        return freeze(self.make_empty()[name], "the default of a defaultdict")
+    _builtin_class = defaultdict
 
 
 class FrozenCounter(FrozenMapping, Counter[Any]):
@@ -152,6 +168,7 @@ class FrozenCounter(FrozenMapping, Counter[Any]):
 
 class FrozenOrderedDict(FrozenMapping, OrderedDict[Any, Any]):
     _builtin_class = OrderedDict
+    __iter__ = OrderedDict.__iter__
 
 
 def _list_method(name: str) -> Any:
@@ -181,8 +198,8 @@ class FrozenList(Frozen):
     def _content(self) -> Hashable:
         return tuple(self._items)
 
-    def _thaw(self, is_reversed: _OrderHook) -> list[Any]:
-        return [thaw(item, is_reversed) for item in self._items]
+    def _thaw(self, holder: str) -> list[Any]:
+        return [thaw(item, holder) for item in self._items]
 
     copy, count, index, __contains__ = map(_list_method, ("copy", "count", "index", "__contains__"))
     __getitem__, __len__ = map(_list_method, ("__getitem__", "__len__"))
@@ -214,8 +231,8 @@ class FrozenDeque(Frozen, deque[Any]):
     def _content(self) -> Hashable:
         return self.maxlen, tuple(self)
 
-    def _thaw(self, is_reversed: _OrderHook) -> deque[Any]:
-        return deque([thaw(item, is_reversed) for item in self], self.maxlen)
+    def _thaw(self, holder: str) -> deque[Any]:
+        return deque([thaw(item, holder) for item in self], self.maxlen)
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(tuple(self))
@@ -234,7 +251,7 @@ class FrozenSet(Frozen, SortedSet):
     def _content(self) -> Hashable:
         return frozenset(self)
 
-    def _thaw(self, is_reversed: _OrderHook) -> SortedSet:
+    def _thaw(self, holder: str) -> SortedSet:
         return SortedSet(self)
 
     def __hash__(self) -> int:  # type: ignore[override]
@@ -293,13 +310,25 @@ def freeze(value: Any, context: object, found: list[Any] | None = None, depth: i
     return _FROZEN_CLASSES[cls]._create(content)
 
 
-def to_value(value: Any, context: object, found: list[Any] | None = None, depth: int = MAX_DEPTH) -> Any:
-    """Return a value with frozen copies of the dicts in it. Raise ModelError if that is not a valid value."""
+def to_value(
+    value: Any,
+    context: object,
+    found: list[Any] | None = None,
+    depth: int = MAX_DEPTH,
+    *,
+    copies_variables: bool = False,
+) -> Any:
+    """Return a value with frozen copies of the dicts in it. Raise ModelError if that is not a valid value.
+
+    A dict variable in it is an error, unless `copies_variables`: in Python, the value would change with it.
+    """
     if is_value(value):
         return value
 
     def freeze_dict(part: Any) -> Any:
-        is_dict = find_builtin_class(part) in DICT_CLASSES and not isinstance(part, NotAValue)
+        is_dict = find_builtin_class(part) in DICT_CLASSES and (
+            copies_variables or not isinstance(part, NotAValue)
+        )
         return freeze(part, context, found, depth - 1) if is_dict else part
 
     with suppress(RecursionError):  # `check_value` reports the depth
@@ -308,9 +337,24 @@ def to_value(value: Any, context: object, found: list[Any] | None = None, depth:
     return value
 
 
-def thaw(value: Any, is_reversed: _OrderHook = lambda: False) -> Any:
-    """Return a mutable copy of a frozen container, and any other value as it is."""
-    return value._thaw(is_reversed) if isinstance(value, Frozen) else value
+def store(value: Any, place: object) -> Any:
+    """Return what `to_value` does, and make the run fail if the original changes before it ends."""
+
+    def check_unchanged() -> None:
+        if key(to_value(value, place)) != key(frozen):
+            raise ModelError(
+                f"{place}: a dict in {format_value(frozen)} changes after it is stored, but the state has a "
+                "read-only copy; store it after the last change, or store deepcopy(...)"
+            )
+
+    if (frozen := to_value(value, place)) is not value:
+        require_run(place).bindings.checks.append(check_unchanged)
+    return frozen
+
+
+def thaw(value: Any, holder: str = IN_VALUE) -> Any:
+    """Return a mutable copy of a frozen container in `holder`, and any other value as it is."""
+    return value._thaw(holder) if isinstance(value, Frozen) else value
 
 
 def to_mutable(value: Any) -> Any:

@@ -13,8 +13,7 @@ from itertools import chain
 from typing import Any, NamedTuple, Protocol
 
 from dscheck.checker.notation.bytecode import is_augmented_assignment
-from dscheck.checker.notation.frozen import to_value
-from dscheck.checker.notation.values import format_value, key
+from dscheck.checker.notation.values import format_value
 from dscheck.common.errors import ModelError
 
 
@@ -83,8 +82,8 @@ class Bindings:
         """The `EntryBuffer` of each dict variable in use, by its collection."""
         self.claims: dict[tuple[int, int], tuple[object, Any]] = {}
         """The holder of each mutable object, and that object, by the ids of the layout and the object."""
-        self._stored: list[tuple[Any, Any, object]] = []
-        """The values with dicts that were stored, each with its frozen copy and its place."""
+        self.checks: list[Callable[[], None]] = []
+        """They run before the commit, and may raise ModelError."""
 
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         """Return the object bound to a target; `make` creates it at the first use."""
@@ -101,20 +100,10 @@ class Bindings:
         if isinstance(builtin := getattr(value, "builtin", None), BorrowedContainer):
             self._borrowed.setdefault(id(builtin.container), builtin)
 
-    def store(self, value: Any, place: object) -> Any:
-        """Return the value that a place gets for an object with dicts, which must not change afterwards."""
-        if (frozen := to_value(value, place)) is not value:
-            self._stored.append((value, frozen, place))
-        return frozen
-
     def commit(self) -> None:
         """Write all assignments to the state. All are read before any is written, since they may be swaps."""
-        for value, frozen, place in self._stored:
-            if key(to_value(value, place)) != key(frozen):
-                raise ModelError(
-                    f"{place}: a dict in {format_value(frozen)} changes after it is stored, but the state "
-                    "has a read-only copy; store it after the last change, or store deepcopy(...)"
-                )
+        for check in self.checks:
+            check()
         if not self._current:
             return
         rebound = self._rebound()

@@ -115,7 +115,7 @@ class Node(NodeBase, Ranked, VariableOwner):
         to = restore_nodes(to)
         src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
-        addressed = restore_nodes(to_value(addressed, context), type(m))
+        addressed = restore_nodes(to_value(addressed, context, copies_variables=True), type(m))
         run.send(addressed)
         if not self._model.in_setup:
             self._model.handler(addressed)  # raises if there is no handler

@@ -145,6 +145,9 @@ class Run(ABC):
     sorted_dicts: frozenset[str] = frozenset()
     """The names of the dict variables from which the method has got several keys in sorted order."""
 
+    order_sites: frozenset[Hashable] = frozenset()
+    """The places in the model's code at which it has got them."""
+
     has_stale_copy = False
     shared_containers: frozenset[tuple[Node, str]] = frozenset()
     """What the method has done with live copies; see copies.py."""
@@ -156,6 +159,11 @@ class Run(ABC):
     def note_copy(self) -> None:
         """Prepare for copies of nodes, which must not get into the state."""
         self.has_copies = True
+
+    def note_sorted_dict(self, name: str, site: Hashable) -> None:
+        """Note that the method gets several keys of a dict in sorted order."""
+        self.sorted_dicts |= {name}
+        self.order_sites |= {site}
 
     def assign(self, target: Target, value: Any) -> None:
         """Bind another container or counter to a variable."""
@@ -241,6 +249,8 @@ _DESCRIPTOR_ERROR = re.compile(r"descriptor '(?P<method>\w+)' for '(?P<kind>\w+)
 """The error of an unbound built-in method on a variable, as in ``set.union(*s.known.values())``."""
 _HEAPQ_ERROR = re.compile(r"_?heap\w{1,20}\(\) argument (1 )?must be list, not Tracked")
 """The error of a `heapq` function that is given a list variable."""
+_JSON_ERROR = re.compile(r"Object of type (dict|defaultdict|Counter|OrderedDict|list) is not JSON")
+"""The error of `json.dumps` for an object that only imitates one of these classes."""
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
@@ -296,6 +306,10 @@ def _explain_type_error(error: TypeError) -> None:
             f"{class_name}.{method}(...) is given a variable of the model, which is not a built-in "
             f"{class_name}; "
             f"write {class_name}.{method}(*map({class_name}, ...)), or call the method of the variable itself"
+        ) from error
+    if _JSON_ERROR.match(str(error)):
+        raise ModelError(
+            "json needs built-in containers, and is given a variable; write deepcopy(...) around it"
         ) from error
     if _HEAPQ_ERROR.match(str(error)):
         raise ModelError(

@@ -20,7 +20,7 @@ from dscheck.checker.notation import values
 from dscheck.checker.notation.bytecode import is_augmented_assignment
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.notation.frozen import to_value
+from dscheck.checker.notation.frozen import store, to_value
 from dscheck.checker.notation.held_objects import BorrowedContainer
 from dscheck.checker.notation.run import Place, current_run, require_run
 from dscheck.checker.notation.values import CachedKey, NotAValue
@@ -252,7 +252,7 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
     def _mutate(self, name: str, *arguments: Any) -> Any:
         """Call a mutating method as a blind update, observing only its result or exception."""
         if name in _STORING_METHODS and arguments and not isinstance(arguments[-1], Items):
-            item = require_run(self._place).bindings.store(_freeze_argument(arguments[-1]), self._place)
+            item = store(_freeze_argument(arguments[-1]), self._place)
             arguments = (*arguments[:-1], restore_nodes(item, self._place))
         call = self._make_call(name, arguments)
         if name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
@@ -361,7 +361,7 @@ def freeze_items(container: Any, context: object, stored_in: Place | None = None
             f"{context}: a deque variable cannot have a maxlen, because the state does not store it; write "
             "deque(...) without one, and call popleft() when it is full"
         )
-    convert = to_value if stored_in is None else require_run(stored_in).bindings.store
+    convert = to_value if stored_in is None else store
     return Items(restore_nodes(convert(tuple(container), context), stored_in))
 
 

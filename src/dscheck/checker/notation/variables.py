@@ -13,7 +13,14 @@ from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
-from dscheck.checker.notation.frozen import DICT_CLASSES, FrozenMapping, find_builtin_class, freeze, to_value
+from dscheck.checker.notation.frozen import (
+    DICT_CLASSES,
+    FrozenMapping,
+    find_builtin_class,
+    freeze,
+    store,
+    to_value,
+)
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.run import ABSENT, Place, current_run, reject_cached_caller, require_run
@@ -119,7 +126,7 @@ class Variable:
         place = owner.layout.place(owner, self.name, key)
         run = require_run(place)
         if not run.is_value(place, value):
-            value = run.bindings.store(value, place)
+            value = store(value, place)
         if run.has_copies:
             value = restore_nodes(value, place)
         run.write(place, value)

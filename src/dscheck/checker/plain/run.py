@@ -51,6 +51,10 @@ class PlainRun(Run):
         self.state.abandon()  # `running` has used the bindings
         return result
 
+    def note_sorted_dict(self, name: str, site: Hashable) -> None:
+        self.state.needs_finish = True
+        super().note_sorted_dict(name, site)
+
     def note_copy(self) -> None:
         raise Unsupported
 

@@ -157,16 +157,20 @@ class CompiledModel(ABC):
         instance = self.instances[tree]
         recorder = run.observer
         result, error, leaf, effects = None, None, DISABLED, NO_EFFECTS
+        has_returned = False
         try:
             with self.model.layout.lock, running(run):
                 result = instance.perform(recorder)
+                has_returned = True
         except Disabled:
             pass
         except OtherStateNeeded:
             leaf = FIRST_TREE + self._continuation_tree(instance, recorder.path)
         except Diverged as diverged:
             raise hidden_state_error(instance, str(diverged), self.surroundings) from None
-        except (ModelError, KeyboardInterrupt):
+        except (ModelError, KeyboardInterrupt) as misuse:
+            if has_returned and isinstance(misuse, ModelError):  # no line of the model is in its traceback
+                misuse.args = (f"at the end of {instance.label()}: {misuse}",)
             raise
         except BaseException as raised:  # including SystemExit, which would end dscheck as if the model held
             raise_if_out_of_memory(raised)

@@ -66,10 +66,10 @@ class System(CompiledModel):
         """
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy)
-        self.direct = DirectRunner(self, direct)
+        self.dict_order_audit = DictOrderAudit(self)
+        self.direct = DirectRunner(self, direct, self.dict_order_audit)
         """Pass it to a breadth-first search, to run methods directly where footprints do not pay."""
         self.identity_audit = IdentityAudit(self, self.direct)
-        self.dict_order_audit = DictOrderAudit(self, self.direct)
         self._only, self._seed = only, seed
         self._permutations: PermutationTables | None = None
         self._add(fixed_steps(model))
@@ -129,7 +129,8 @@ class System(CompiledModel):
                         self.python_calls += 1
                         tally.tracked_runs += 1
                         self.direct.policy.count_tracked_run(tree, footprint)
-                        self.dict_order_audit.sample(tree, state, footprint)
+                        if footprint.run.sorted_dicts:
+                            self.dict_order_audit.sample(tree, state, footprint.run)
                         self.add_footprint(tree, footprint)
             self._update_permutations()
 

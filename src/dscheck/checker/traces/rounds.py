@@ -26,7 +26,8 @@ _MAX_PERIOD: Final = 1_000
 """The most parts of a round; inner rounds count as one."""
 _NUMBER: Final = re.compile(r"((?<![\w)])-[1-9][0-9]{0,17}|0|[1-9][0-9]{0,17})")
 _WORD_END: Final = re.compile(r"\w*\Z")
-_SUBJECT: Final = re.compile(r"[\w.]+")
+_SUBJECT: Final = re.compile(r"(?:del )?([\w.]+(?:\[[^\]\d]+\])*)")
+"""The first name in a line, with the keys after it that contain no number."""
 _MAX_LISTED: Final = 6
 
 
@@ -185,9 +186,9 @@ class _Finder:
 
     def parse_step(self, number: int, lines: Sequence[str]) -> _Part:
         shape, numbers = [], []
-        for line in lines:
+        for line in (part for whole in lines for part in whole.split("; ")):  # the entries of a dict
             pieces = _NUMBER.split(line)
-            subject = match[0] if (match := _SUBJECT.search(line)) else ""
+            subject = match[1] if (match := _SUBJECT.search(line)) else ""
             shape.append(tuple(pieces[::2]))
             for before, digits in zip(pieces[::2], pieces[1::2], strict=False):
                 word = match[0] + digits if (match := _WORD_END.search(before)) else ""

@@ -26,6 +26,7 @@ from dscheck.common.limits import raise_if_out_of_memory
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectCall, DirectQuery, DirectReply
+    from dscheck.checker.rules.audits.dict_order import DictOrderAudit
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.policy import Method, Policy
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
@@ -38,12 +39,12 @@ _NOT_BOOLEAN: Final = frozenset((*STEPS, "refines", "leads_to", "view"))
 class Executor:
     """Runs the instances of one system. After an exception, such as Ctrl-C, it must not be used again."""
 
-    def __init__(self, system: CompiledModel, policy: Policy) -> None:
+    def __init__(self, system: CompiledModel, policy: Policy, order_audit: DictOrderAudit) -> None:
         self.declined: set[int] = set()
         """The trees whose direct run has failed."""
         self.timings: defaultdict[int, float] = defaultdict(float)
         """The seconds of each tree in a sample of the last batch."""
-        self._system, self._policy = system, policy
+        self._system, self._policy, self._order_audit = system, policy, order_audit
         merges_items = system.surroundings is not None and not system.surroundings.may_compare_identity
         self._run = EncodedRun(system.encoding, system.spec.encoding if system.spec else None, merges_items)
         self._state = self._run.state
@@ -160,6 +161,10 @@ class Executor:
         except BaseException as failure:
             raise_if_out_of_memory(failure)
             return self._decline(tree)
+        finally:
+            if self._run.sorted_dicts:
+                self._order_audit.sample(tree, self._run.encoded.numbers, self._run)
+                self._run.sorted_dicts = self._run.order_sites = frozenset()
         return reply
 
     # -- implementation

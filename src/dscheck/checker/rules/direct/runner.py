@@ -13,6 +13,7 @@ from dscheck.checker.rules.direct.policy import Direct, Policy
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply
+    from dscheck.checker.rules.audits.dict_order import DictOrderAudit
     from dscheck.checker.rules.compiled_model import CompiledModel
     from dscheck.checker.rules.direct.executor import Executor
     from dscheck.common.limits import Budget
@@ -25,9 +26,9 @@ _LISTED_SAMPLES: Final = 8
 class DirectRunner:
     """Plans and makes the direct runs of one system."""
 
-    def __init__(self, system: CompiledModel, mode: Direct) -> None:
+    def __init__(self, system: CompiledModel, mode: Direct, order_audit: DictOrderAudit) -> None:
         self.policy = Policy(system.instances, mode)
-        self._system = system
+        self._system, self._order_audit = system, order_audit
         self._executor: Executor | None = None
         self._is_supported = system.surroundings is None or not system.surroundings.cached
         """Only a tracked run notices that a cached function reads a variable."""
@@ -72,7 +73,7 @@ class DirectRunner:
         system = self._system
         executor, self._executor = self._executor, None  # an exception leaves it unusable
         try:
-            executor = executor or Executor(system, self.policy)
+            executor = executor or Executor(system, self.policy, self._order_audit)
         except Unsupported:
             self._is_supported = False
             return None

@@ -29,7 +29,7 @@ def build_account(system: System, result: Result) -> Account:
     return Account(
         exercised=tuple(Exercise(unit, n) for unit, n in counts.items() if result.states and n is not None),
         left_out=tuple(_find_omissions(system, result)),
-        assumptions=tuple(_list_assumptions(model, result)),
+        assumptions=(*_list_assumptions(model, result), *system.dict_order_audit.describe_assumption()),
         untested=tuple(_find_untested(result)),
         allow_vacuous=result.request.allow_vacuous,
     )

@@ -72,6 +72,11 @@ class Cti:
     label: str
     """The last step."""
 
+    @property
+    def has_raised(self) -> bool:
+        """Whether the last step itself raised, and so is not in the trace."""
+        return self.finding.kind == "fault" and self.finding.name == self.label
+
     def to_json(self) -> dict[str, Any]:
         """Return the counterexample as JSON-compatible data."""
         return {
@@ -227,7 +232,9 @@ def _summarize_cti(cti: Cti) -> str:
     suffix = f" for {finding.arguments_text}" if finding.arguments_text else ""
     if finding.kind == "fault":
         raised = finding.failure.kind if finding.failure else "an exception"
-        return f"in a state that satisfies all invariants, {cti.label} raises {raised} in {finding.name}"
+        if cti.has_raised:
+            return f"in a state that satisfies all invariants, {cti.label} raises {raised}"
+        return f"{finding.name} raises {raised} after {cti.label}"
     kind = "lemma " if finding.kind == "lemma" else ""
     return f"a step violates {kind}{finding.name}{suffix}"
 
@@ -307,6 +314,6 @@ def _format_cti(cti: Cti) -> Iterator[Line]:
     for number, step in enumerate(cti.trace.steps, 1):
         yield Line("step" if step.is_needed else "note", f"{number:3}  {step.label}")
         yield from format_step(step)
-    if cti.finding.kind == "fault":
+    if cti.has_raised:
         yield Line("step", f"{len(cti.trace.steps) + 1:3}  {cti.label}")
     yield from format_finding(cti.finding)

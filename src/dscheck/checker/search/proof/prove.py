@@ -301,7 +301,11 @@ class _Prover:
             exercised=(Exercise("state", states), Exercise("rule", self._counters.checked)) if states else (),
             left_out=(*left_out, *find_revision_omissions(self._model)),
             untested=() if self._properties else (Doubt("all its invariants are advisory, and failed"),),
-            assumptions=(*describe_bounds(self._model), *describe_zero_budgets(self._model)),
+            assumptions=(
+                *describe_bounds(self._model),
+                *describe_zero_budgets(self._model),
+                *self._system.dict_order_audit.describe_assumption(),
+            ),
         )
 
     @property

@@ -1,0 +1,71 @@
+"""The order in which a run finds the keys of a dict: sorted, except in a test of whether the order matters.
+
+Two dicts with the same entries are one state, so a state does not have their order of insertion.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final, NamedTuple, TypeVar
+
+from dscheck.checker.notation.run import current_run
+
+T = TypeVar("T")
+
+IN_VALUE: Final = "a dict in a value"
+"""It stands for the name of a variable, for the dicts in messages and records."""
+
+
+class KeyOrder(NamedTuple):
+    """The sorted keys, rotated and then possibly reversed."""
+
+    shift: int
+    is_reversed: bool
+
+
+OTHER_ORDERS: Final = (KeyOrder(0, True), *(KeyOrder(n, flag) for n in (1, 2) for flag in (False, True)))
+"""For up to three keys, these are all other orders."""
+_OWN_PACKAGES: Final = (__package__, "dscheck.checker.plain")
+_order: ContextVar[KeyOrder | None] = ContextVar("the order of the keys of dicts", default=None)
+
+
+@contextmanager
+def reordered_dicts(order: KeyOrder) -> Iterator[None]:
+    """Let the runs in this block find the keys in another order."""
+    token = _order.set(order)
+    try:
+        yield
+    finally:
+        _order.reset(token)
+
+
+def note_use(name: str) -> None:
+    """Note in the current run that the model's code gets several keys of the dict `name`, and where."""
+    if (run := current_run()) is not None:
+        frame = sys._getframe(1)
+        while frame.f_back is not None and frame.f_globals.get("__package__") in _OWN_PACKAGES:
+            frame = frame.f_back
+        run.note_sorted_dict(name, (frame.f_code, frame.f_lasti))
+
+
+def arrange(items: list[T], name: str) -> list[T]:
+    """Return the sorted items of the dict `name` as the current run finds them, and note that use."""
+    if len(items) < 2:
+        return items
+    note_use(name)
+    if (order := _order.get()) is None:
+        return items
+    shift = order.shift % len(items)
+    rotated = items[shift:] + items[:shift]
+    return rotated[::-1] if order.is_reversed else rotated
+
+
+def describe_order_dependence(method: str, dicts: Iterable[str]) -> str:
+    return (
+        f"{method} depends on the order of the keys in {' or '.join(sorted(dicts))}, which are sorted at the "
+        "start of each step; use an OrderedDict for the order of insertion, choose(...) for any order, or "
+        "sorted(...) if that is the order that you mean"
+    )
