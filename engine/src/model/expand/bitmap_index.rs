@@ -7,14 +7,16 @@
 //! A path matters if it ends in an enabled step, or is *exceptional*: it ends in a gap, a violation, an
 //! exception, a new goal or an exceeded bound. A state that takes an exceptional path is left to the
 //! `Expander`. So the results of a search do not depend on whether it has an index.
+//!
+//! A property with many footprints has no paths in the index: one walk costs less than their bitmaps.
 
 use std::ops::Range;
 use std::sync::OnceLock;
 
-use super::{Expander, Phase, PropertyBits, Step, StepCounts, TreeSet, members};
+use super::{Expander, Phase, PropertyBits, Snapshot, Step, StepCounts, TreeSet, members, walk};
 use crate::model::layout::{Field, Layout, NO_SLOT};
 use crate::model::rules::{
-    Children, Leaf, Node, NodeId, Observation, RuleSet, StepId, TreeKind, UNKNOWN_STEP,
+    Children, Leaf, Node, NodeId, Observation, RuleSet, StepId, Tree, TreeKind, UNKNOWN_STEP, WalkEnd,
 };
 use crate::util::bit_set::BitSet;
 
@@ -26,6 +28,8 @@ const MAX_SECTIONS: usize = 64 / SECTION_WORDS;
 const COLUMN_BITS: u32 = 8;
 /// With more columns than this, walking the trees that have changed is faster.
 const MAX_COLUMNS: usize = 400;
+/// A tree with more footprints is walked, unless it is a step.
+const MAX_FOOTPRINTS: u32 = 128;
 /// Longer paths are exceptional, which limits the recursion.
 const MAX_DEPTH: usize = 256;
 
@@ -35,6 +39,8 @@ const WORK_PER_NODE: usize = 16;
 const STEP_PAIRS_PER_WORK: usize = 16;
 /// The work that may be spent for each state that will use the index. It is a fraction of what that saves.
 const WORK_PER_STATE: usize = 16;
+/// The same with symmetry reduction, where the index also saves the walks of the symmetry checks.
+const WORK_PER_ORBIT: usize = 64;
 
 /// Holds the index for the present rules, and decides when building one pays.
 #[derive(Default)]
@@ -52,7 +58,7 @@ impl IndexCache {
         if self.reached_goals != *reached_goals {
             (self.index, self.reached_goals) = (None, reached_goals.clone());
         }
-        let budget = states * WORK_PER_STATE;
+        let budget = states * if rules.symmetry.is_some() { WORK_PER_ORBIT } else { WORK_PER_STATE };
         // A direct tree has a gap in most states.
         if self.index.is_some() || budget <= self.work_needed || !rules.direct.trees.is_empty() {
             return;
@@ -104,13 +110,15 @@ impl BitmapIndex {
 impl Expander {
     /// Returns whether a property, goal, bound or mapping takes an exceptional path in the current state.
     #[inline]
-    pub fn has_exceptional_property(&mut self, layout: &Layout, index: &BitmapIndex) -> bool {
-        let sections = &index.properties.sections;
-        let is_cached = sections.len() > 1; // one section is as fast as the cache
+    pub fn has_exceptional_property(&mut self, snapshot: &Snapshot, index: &BitmapIndex) -> bool {
+        let Table { sections, walked, .. } = &index.properties;
+        let is_cached = sections.len() > 1 || !walked.is_empty(); // one section is as fast as the cache
         if is_cached && self.unexceptional.get(&self.words).is_some() {
             return false;
         }
-        if sections.iter().any(|section| !section.find_paths(layout, &self.words).is_empty()) {
+        if sections.iter().any(|section| !section.find_paths(snapshot.layout, &self.words).is_empty())
+            || index.properties.has_exceptional_walk(snapshot, &self.words)
+        {
             return true;
         }
         if is_cached {
@@ -135,10 +143,10 @@ pub struct EnabledSteps<'a> {
 impl EnabledSteps<'_> {
     /// Finds the steps of a state. Returns false if there are none, or if a step takes an exceptional path.
     #[inline(never)]
-    pub fn find(&mut self, layout: &Layout, words: &[u64]) -> bool {
+    pub fn find(&mut self, snapshot: &Snapshot, words: &[u64]) -> bool {
         self.used_words = 0;
         for (number, section) in self.index.steps.sections.iter().enumerate() {
-            let paths = section.find_paths(layout, words);
+            let paths = section.find_paths(snapshot.layout, words);
             if !paths.intersection(&section.exceptional).is_empty() {
                 return false;
             }
@@ -146,7 +154,7 @@ impl EnabledSteps<'_> {
         }
         let paths = &self.paths[..self.index.steps.ends.len().div_ceil(64)];
         self.used_words = paths.iter().rev().fold(0, |used, &word| 2 * used + u64::from(word != 0));
-        self.used_words != 0
+        self.used_words != 0 && !self.index.steps.has_exceptional_walk(snapshot, words)
     }
 
     /// Iterates over the steps in canonical order. Their `branch` is not set.
@@ -217,6 +225,29 @@ struct Table {
     sections: Vec<Section>,
     /// The step at the end of each path that is not exceptional.
     ends: Vec<Step>,
+    /// The trees that are too large to have paths.
+    walked: Vec<u32>,
+}
+
+impl Table {
+    #[inline]
+    fn has_exceptional_walk(&self, snapshot: &Snapshot, words: &[u64]) -> bool {
+        self.walked.iter().any(|&tree| {
+            let Tree { kind, root, .. } = snapshot.rules.forest.trees[tree as usize];
+            !matches!(walk(snapshot, root, words), WalkEnd::Leaf(Leaf::Outcome(result)) if is_ordinary(kind, result))
+        })
+    }
+}
+
+/// Returns whether the search has nothing to do about this result of a tree that is not a step.
+fn is_ordinary(kind: TreeKind, result: u32) -> bool {
+    use TreeKind::*;
+    matches!(
+        (kind, result),
+        (Always | Bound | StepSymmetry(_) | PropertySymmetry(_), 1)
+            | (Sometimes | Counter, 0)
+            | (Terminal | Liveness | Mapping, _)
+    )
 }
 
 struct Section {
@@ -326,6 +357,7 @@ struct Builder<'a> {
     rules: &'a RuleSet,
     layout: &'a Layout,
     budget: usize,
+    max_footprints: u32,
     column_count: usize,
     has_choices: bool,
     /// The step at the end of each path of the current table; `None` if the path is exceptional.
@@ -341,6 +373,7 @@ impl<'a> Builder<'a> {
             rules,
             layout,
             budget,
+            max_footprints: MAX_FOOTPRINTS,
             column_count: 0,
             has_choices: false,
             paths: Vec::new(),
@@ -382,8 +415,14 @@ impl<'a> Builder<'a> {
     }
 
     fn build_table(&mut self, trees: &[u32]) -> Option<Table> {
+        let mut walked = Vec::new();
         for &tree in trees {
-            self.add_paths(tree, self.rules.forest.trees[tree as usize].root, 0)?;
+            let Tree { kind, root, footprints } = self.rules.forest.trees[tree as usize];
+            if kind != TreeKind::Step && footprints > self.max_footprints {
+                walked.push(tree);
+            } else {
+                self.add_paths(tree, root, 0)?;
+            }
         }
         if self.paths.len() > MAX_SECTIONS * SECTION_PATHS {
             return None;
@@ -392,7 +431,7 @@ impl<'a> Builder<'a> {
         for first in (0..self.paths.len()).step_by(SECTION_PATHS) {
             sections.push(self.build_section(first, &splits)?);
         }
-        Some(Table { sections, ends: self.paths.drain(..).map(Option::unwrap_or_default).collect() })
+        Some(Table { sections, ends: self.paths.drain(..).map(Option::unwrap_or_default).collect(), walked })
     }
 
     /// Adds the paths through a node, and returns their numbers.
@@ -431,15 +470,12 @@ impl<'a> Builder<'a> {
     }
 
     fn add_leaf(&mut self, tree: u32, node: NodeId, outcome: u32) {
-        use TreeKind::*;
-        match (self.rules.forest.trees[tree as usize].kind, outcome) {
-            (Step, _) => {
-                let id = self.rules.independence.step_at(node);
-                self.paths.push(Some(super::Step { tree, branch: 0, outcome, id }));
-            }
-            (Always | Bound | StepSymmetry(_) | PropertySymmetry(_), 1) => {}
-            (Sometimes | Counter, 0) | (Terminal | Liveness | Mapping, _) => {}
-            _ => self.paths.push(None),
+        let kind = self.rules.forest.trees[tree as usize].kind;
+        if kind == TreeKind::Step {
+            let id = self.rules.independence.step_at(node);
+            self.paths.push(Some(Step { tree, branch: 0, outcome, id }));
+        } else if !is_ordinary(kind, outcome) {
+            self.paths.push(None);
         }
     }
 
@@ -617,7 +653,9 @@ mod tests {
     #[test]
     fn the_index_agrees_with_walks_down_the_trees() {
         let (mut seed, no_goals) = (1, TreeSet::default());
-        for (trees, has_choices) in [(4, false), (4, true), (60, false), (40, true)] {
+        for (trees, has_choices, max_footprints) in
+            [(4, false, 200), (4, true, 0), (60, false, 124), (40, true, 200)]
+        {
             let rules = random_rules(trees, has_choices, &mut seed);
             let sizes: Vec<u32> = rules.slots.iter().map(|slot| slot.size).collect();
             let mut space = StateSpace::new(Arc::new(RwLock::new(rules)));
@@ -625,7 +663,8 @@ mod tests {
                 space.insert(&Vec::from_iter(sizes.iter().map(|&size| random(&mut seed, size))));
             }
             let (rules, layout) = (space.read_rules(), &space.layout);
-            let index = Builder::new(&rules, layout, usize::MAX).build_index(&no_goals).expect("it is small");
+            let mut builder = Builder { max_footprints, ..Builder::new(&rules, layout, usize::MAX) };
+            let index = builder.build_index(&no_goals).expect("it is small");
             assert_eq!(index.steps.sections.len() > 1, trees > 4);
             let (snapshot, mut enabled) = (space.snapshot(&rules, &no_goals, false), index.new_step_set());
             let [mut counts, mut expected_counts] = [trees as usize; 2].map(StepCounts::new);
@@ -635,8 +674,8 @@ mod tests {
                 expander.move_to(&snapshot, state);
                 expander.refresh_properties(&snapshot, &mut misses);
                 expander.refresh_steps(&snapshot, &mut misses);
-                let is_plain = !expander.has_exceptional_property(layout, &index)
-                    && enabled.find(layout, expander.words());
+                let is_plain = !expander.has_exceptional_property(&snapshot, &index)
+                    && enabled.find(&snapshot, expander.words());
                 assert_eq!(
                     is_plain,
                     misses.is_empty() && expander.violated.is_empty() && !expander.enabled.is_empty()

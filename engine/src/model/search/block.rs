@@ -373,16 +373,14 @@ impl Block {
         index: u32,
     ) -> bool {
         let (snapshot, weight) = (context.snapshot, context.snapshot.orbit_size(index));
-        if snapshot.merged.contains(index)
-            || expander.has_exceptional_property(snapshot.layout, enabled.index)
-        {
+        if snapshot.merged.contains(index) || expander.has_exceptional_property(snapshot, enabled.index) {
             return false;
         }
         if self.mode == BlockMode::Check {
             self.tally.at_depth_limit += weight;
             return true;
         }
-        if !enabled.find(snapshot.layout, expander.words())
+        if !enabled.find(snapshot, expander.words())
             || (context.checks_steps() && !expander.are_known_valid(snapshot, enabled.iter()))
         {
             return false;

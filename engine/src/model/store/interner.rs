@@ -66,6 +66,8 @@ impl<K> Default for Interner<K> {
 const MAX_LOAD: (usize, usize) = (5, 6);
 /// The growth factor of the index, as a fraction. Doubling would waste memory.
 const GROWTH_FACTOR: (usize, usize) = (4, 3);
+/// A smaller index is doubled anyway, up to this size of 8 MB, since it is then rebuilt less often.
+const MAX_DOUBLED_BUCKETS: usize = 1 << 17;
 /// The number of keys to prefetch ahead in bulk insertions.
 const PREFETCH_DISTANCE: usize = 32;
 /// The minimum number of keys per thread when the index is filled in parallel.
@@ -261,7 +263,8 @@ impl<K: Key> Interner<K> {
     fn buckets_for(&self, keys: usize) -> usize {
         let mut buckets = self.index.len();
         while keys * MAX_LOAD.1 > buckets * BUCKET_ENTRIES * MAX_LOAD.0 {
-            buckets = buckets * GROWTH_FACTOR.0 / GROWTH_FACTOR.1 + 1;
+            buckets =
+                (buckets * GROWTH_FACTOR.0 / GROWTH_FACTOR.1 + 1).max(MAX_DOUBLED_BUCKETS.min(2 * buckets));
         }
         buckets
     }

@@ -59,6 +59,9 @@ impl Symmetry {
         }
         self.list_cells(layout, words, scratch);
         let stabilizer_size = if has_no_ties { 1 } else { self.break_ties(layout, words, scratch) };
+        if scratch.is_identity() {
+            return self.order / stabilizer_size;
+        }
         words.fill(0);
         for &cell in &scratch.cells {
             let (slot, value) = self.cells[self.permute_cell(&scratch.permutation, cell) as usize];
