@@ -21,8 +21,9 @@ from benchmarks.catalogue import LARGE_SIZES
 from benchmarks.explore.child import Job, build_model, count_visited
 from benchmarks.explore.suite import FULL
 from benchmarks.process import BenchmarkError, format_row
-from dscheck import DscheckError, Result, explore
+from dscheck import Result, explore
 from dscheck.checker.catalogue import model_class
+from dscheck.checker.search.reduction.symmetry import NotSymmetric
 
 MAX_RATIO: Final = 1.2
 _COLUMNS: Final = ("model", "states", "visited", "default", "best", "ratio", "best options")
@@ -55,21 +56,22 @@ def list_jobs() -> dict[str, Job]:
 
 
 def time_search(job: Job, options: Mapping[str, Any], limit: float = 0.0) -> tuple[Result, float]:
-    """Return the result and its time, which is infinite if the search was stopped after `limit` seconds."""
+    """Return the result and its time. Raise TimeoutError after `limit` CPU seconds, if that is not 0."""
     model = build_model(job)
     gc.collect()
     signal.signal(signal.SIGPROF, signal.default_int_handler)
     start = process_time()
     signal.setitimer(signal.ITIMER_PROF, limit)
     try:
-        result = explore(model, workers=1, **job["options"], **options)
+        result = explore(model, workers=1, raise_on_interrupt=True, **job["options"], **options)
+    except KeyboardInterrupt:
+        remaining, _ = signal.getitimer(signal.ITIMER_PROF)
+        if limit and not remaining:
+            raise TimeoutError from None
+        raise
     finally:
         signal.setitimer(signal.ITIMER_PROF, 0)
-    if result.stop != "interrupted":
-        return result, process_time() - start
-    if not limit or process_time() - start < limit / 2:  # by Ctrl-C
-        raise KeyboardInterrupt
-    return result, inf
+    return result, process_time() - start
 
 
 def list_alternatives(default: Result) -> Iterator[dict[str, str]]:
@@ -91,9 +93,9 @@ def compare(job: Job, runs: int) -> Row:
     for options in list_alternatives(result):
         try:
             other, seconds = time_search(job, options, min(default, best))
-        except DscheckError:  # the model has no symmetry
+        except (NotSymmetric, TimeoutError):
             continue
-        if seconds < inf and (other.states, other.transitions) != (result.states, result.transitions):
+        if (other.states, other.transitions) != (result.states, result.transitions):
             raise BenchmarkError(f"{job['model']} has other counts with {options}")
         if seconds < best:
             best, best_options = seconds, options
