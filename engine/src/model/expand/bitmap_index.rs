@@ -234,7 +234,8 @@ impl Table {
     fn has_exceptional_walk(&self, snapshot: &Snapshot, words: &[u64]) -> bool {
         self.walked.iter().any(|&tree| {
             let Tree { kind, root, .. } = snapshot.rules.forest.trees[tree as usize];
-            !matches!(walk(snapshot, root, words), WalkEnd::Leaf(Leaf::Outcome(result)) if is_ordinary(kind, result))
+            let WalkEnd::Leaf(Leaf::Outcome(result)) = walk(snapshot, root, words) else { return true };
+            !is_ordinary(kind, result)
         })
     }
 }

@@ -203,7 +203,8 @@ impl Refinement {
             queries.resolve_symmetry_checks(
                 &mut self.space.rules.write().expect("rules are not poisoned"),
                 None,
-            );
+                0, // the abstract model has no limit
+            )?;
             host.learn(ModelRole::Abstract, queries.misses)?;
             host.learn_updates(ModelRole::Abstract, queries.updates)?;
             layout_changed |= self.sync_space() == Fit::Outgrown;

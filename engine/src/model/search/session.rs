@@ -324,9 +324,9 @@ impl<'h> Session<'h> {
         queries.resolve_symmetry_checks(
             &mut self.space.rules.write().expect("rules are not poisoned"),
             abstract_symmetry,
-        );
+            self.progress.states,
+        )?;
         drop(abstract_rules);
-        self.check_symmetry_cost()?;
         let mut misses = queries.misses.into_iter().peekable();
         while misses.peek().is_some() {
             self.host.learn(ModelRole::Model, misses.by_ref().take(MISSES_PER_POLL).collect())?;
@@ -352,19 +352,6 @@ impl<'h> Session<'h> {
             self.poll()?;
         }
         Ok(layout_changed | self.sync()) // sync last, so that an early stop leaves the states unchanged
-    }
-
-    /// Fails if checking symmetry costs more than it saves, as happens when steps read the state of all
-    /// nodes.
-    fn check_symmetry_cost(&self) -> Result<(), SearchError> {
-        let rules = self.space.read_rules();
-        let Some(symmetry) = &rules.symmetry else { return Ok(()) };
-        match symmetry.max_comparisons {
-            Some(max_comparisons) if symmetry.comparisons > max_comparisons + 2 * self.progress.states => {
-                Err(SearchError::Failure("it takes longer to compare nodes than to visit all states".into()))
-            }
-            _ => Ok(()),
-        }
     }
 
     /// Checks the limits, and periodically checks for signals and reports progress.

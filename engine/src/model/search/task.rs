@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::direct::DirectQueries;
 use super::refinement::Refinement;
+use super::session::SearchError;
 use crate::model::expand::{Expander, Miss, MissingUpdate, Snapshot};
 use crate::model::rules::{Gap, RuleSet, TreeKind};
 use crate::model::symmetry::{MissingRule, Symmetry};
@@ -65,11 +66,16 @@ impl Queries {
     }
 
     /// Answers the misses of symmetry checks from the known rules, or replaces them by the queries that they
-    /// depend on.
-    pub fn resolve_symmetry_checks(&mut self, rules: &mut RuleSet, abstract_symmetry: Option<&Symmetry>) {
-        if rules.symmetry.is_none() {
-            return;
-        }
+    /// depend on. Fails if the checks cost more than they save in a search that has covered `states`, as
+    /// happens when steps read the state of all nodes.
+    pub fn resolve_symmetry_checks(
+        &mut self,
+        rules: &mut RuleSet,
+        abstract_symmetry: Option<&Symmetry>,
+        states: u64,
+    ) -> Result<(), SearchError> {
+        let Some(symmetry) = &rules.symmetry else { return Ok(()) };
+        let limit = symmetry.max_comparisons.map_or(u64::MAX, |max_comparisons| max_comparisons + 2 * states);
         let is_symmetry_check = |miss: &Miss| {
             matches!(
                 rules.forest.trees[miss.tree as usize].kind,
@@ -84,7 +90,13 @@ impl Queries {
                 Err(MissingRule::Footprint(miss)) => self.add(&mut vec![miss]),
                 Err(MissingRule::Update(missing)) => self.add_update(missing),
             }
+            if rules.symmetry.as_ref().is_some_and(|symmetry| symmetry.comparisons > limit) {
+                return Err(SearchError::Failure(
+                    "it takes longer to compare nodes than to visit all states".into(),
+                ));
+            }
         }
+        Ok(())
     }
 
     pub fn serialize(&mut self, record: &mut Record) {
