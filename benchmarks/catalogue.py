@@ -50,7 +50,7 @@ LARGE_SIZES: Final[dict[str, tuple[dict[str, int], int | None]]] = {
     "last_write_wins": ({"replicas": 4, "writes": 3}, None),
     "leader_lease": ({"servers": 4, "ttl": 5}, None),
     "lease_lock": ({"clients": 4, "leases": 4}, 22),
-    "load_levelling_queue": ({"room": 30, "burst": 15, "bursts": 20, "patience": 6}, None),
+    "load_levelling_queue": ({"room": 18, "burst": 11, "bursts": 5, "patience": 4}, None),
     "lost_update": ({"clients": 5, "updates": 4}, None),
     "multi_paxos": ({"servers": 4}, 10),
     "multi_region_failover": ({"writes": 11}, None),
