@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import _thread
 import asyncio
+import multiprocessing
 import queue
 import threading
 import time
@@ -173,3 +175,42 @@ def test_error_in_an_own_thread_is_in_the_account():
         return Worker()
 
     assert "a thread of the object ended with ZeroDivisionError" in assert_passes(create, 1, schedules=3)
+
+
+class Tally:
+    def __init__(self, lock):
+        self._lock, self._count = lock, 0
+
+    def add(self) -> int:
+        with self._lock:
+            self._count += 1
+            return self._count
+
+
+class StartsBareThread(Tally):
+    def add(self) -> int:
+        done = threading.Event()
+        _thread.start_new_thread(done.set, ())
+        done.wait()
+        return super().add()
+
+
+def create_after_own_loop():
+    asyncio.run(asyncio.sleep(1))
+    lock = threading.Lock()
+    assert isinstance(lock, _thread.LockType)
+    return Tally(lock)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "make",
+    [
+        lambda: Tally(multiprocessing.Lock()),
+        lambda: Tally(multiprocessing.RLock()),
+        lambda: StartsBareThread(threading.Lock()),
+        create_after_own_loop,
+    ],
+)
+def test_less_common_primitives_are_scheduled(make):
+    assert "blocked" not in assert_passes(make, 1, clients=2, calls=1)

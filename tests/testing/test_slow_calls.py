@@ -241,3 +241,22 @@ def test_violation_is_reported_if_the_time_then_runs_out(monkeypatch):
     fail = ProgramChecker._fail
     monkeypatch.setattr(ProgramChecker, "_fail", fail_and_expire)
     assert "not linearizable" in assert_fails(Counter)
+
+
+@pytest.mark.usefixtures("short_runs")
+def test_thread_that_stays_blocked_does_not_hinder_the_next_test(monkeypatch):
+    monkeypatch.setattr(threads, "_UNWIND_SECONDS", 0.05)
+    first, second = socket.socketpair()
+
+    class Reader:
+        def __init__(self):
+            threading.Thread(target=first.makefile("rb").readline).start()
+
+        def get(self) -> int:
+            time.sleep(1)
+            return 0
+
+    with first, second:
+        with pytest.raises(DscheckError, match=r"waited .* in SocketIO.readinto at "):
+            assert_passes(Reader)
+        assert run_once(WaitsForClock, "wait") == [True]

@@ -44,8 +44,8 @@ class RunTooLong(DscheckError):  # noqa: N818 - it names a finding
     def __init__(self, place: str, seconds: float, *, has_waited: bool = False) -> None:
         super().__init__(
             f"no verdict: one run waited for {seconds:.1f} s in {place} for something that dscheck cannot "
-            "schedule: a socket, a process, or a thread or a lock created before the test. Create threads "
-            "and locks inside the test, and use test doubles for the rest"
+            "schedule: a socket, a process, a database, or a thread or a lock created before the test. "
+            "Create threads and locks inside the test, and use test doubles or a timeout of 0 for the rest"
             if has_waited
             else f"no verdict: one run was stopped after {seconds:.1f} s of work, in {place}. That code is "
             "slow, or its loop is endless. Give it less to do, leave it out with exclude=, or raise seconds="
@@ -66,7 +66,7 @@ class Work:
         """Whether a clock, and not only the count of work, has shortened the search."""
         self.has_long_calls = False
         self.limit = inf
-        """No run begins after this many nominal or real seconds."""
+        """No run begins after this many real seconds."""
         self._runs, self._cpu_start, self._waited = 0, process_time(), 0.0
         self._places: defaultdict[str, float] = defaultdict(float)
 
@@ -127,9 +127,8 @@ class Work:
 
     def require_time(self) -> None:
         """Raise OutOfTime if the test has reached its limit."""
-        is_late = self._measure_real_time() > self.limit
-        self.was_timed_out |= is_late
-        if is_late or self.seconds > self.limit:
+        if self._measure_real_time() > self.limit:
+            self.was_timed_out = True
             raise OutOfTime
 
     def describe_places(self) -> str:

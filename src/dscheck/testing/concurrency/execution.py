@@ -7,6 +7,7 @@ import gc
 import inspect
 import random
 import sys
+import warnings
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import Future
@@ -15,6 +16,7 @@ from contextvars import Context
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
+from traceback import clear_frames
 from types import CoroutineType, NoneType
 from typing import Any
 
@@ -111,6 +113,8 @@ class Subject:
 
     created_class: type = object
     """The class of what the factory returns, which may be awaitable."""
+    runs_own_loop: bool = False
+    """Whether the factory runs an event loop, as with `asyncio.run`, and so must not see a running one."""
     is_awaited: bool = False
     """If True, the factory's awaitable result is the object. If False, awaiting it gives the object."""
 
@@ -125,6 +129,13 @@ class Subject:
             instance = self.create_instance()
         except DscheckError as error:
             failure = error
+        except RuntimeError as error:
+            if self.runs_own_loop or "event loop" not in str(error):
+                raise
+            self.runs_own_loop = True
+            with warnings.catch_warnings(action="ignore"):  # the refused coroutine was never awaited
+                clear_frames(error.__traceback__)
+            return self.create_first_instance()
         is_awaitable = hasattr(self.created_class, AWAIT) and self.created_class is not CoroutineType
         self.is_awaited = is_awaitable and isinstance(instance, NoneType | int | float | str | bytes | tuple)
         if failure and not self.is_awaited:
@@ -251,7 +262,11 @@ class ProgramRun:
     def _create_instance(self) -> None:
         async def create() -> None:
             subject = self._subject
-            created = subject.factory()  # a future is the object itself, and is not awaited
+            asyncio._set_running_loop(None if subject.runs_own_loop else self._loop)
+            try:
+                created = subject.factory()  # a future is the object itself, and is not awaited
+            finally:
+                asyncio._set_running_loop(self._loop)
             is_object = subject.is_awaited or isinstance(created, Future) or asyncio.isfuture(created)
             subject.created_class = type(created)
             self.instance = created if is_object else await resolve(created)

@@ -31,6 +31,7 @@ from dscheck.testing.concurrency.objects.introspection import (
     is_under_test,
 )
 from dscheck.testing.concurrency.objects.object_graph import iter_parts
+from dscheck.testing.concurrency.objects.operations import LAST
 
 _ATOMS: Final = (NoneType, bool, int, str, bytes, range)
 _IDS: Final = (int, str, bytes)
@@ -209,7 +210,7 @@ class ResultReader:
         elif base := next((base for base in _COLLECTIONS if issubclass(cls, base)), None):
             items = (frozenset if base in (set, frozenset) else tuple)(map(read, base.__iter__(value)))
         data = sorted(_list_data(value), key=lambda item: item[0])
-        if items is None and not data:
+        if items is None and not data and value is not LAST and cls is not object:
             self.uncompared.add(label)
         named = (Field(f"{cls.__name__}.{name}", self._read_named(cls.__name__, name, x)) for name, x in data)
         return _name_class(value), items, *named

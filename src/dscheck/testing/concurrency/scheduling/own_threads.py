@@ -4,17 +4,22 @@ from __future__ import annotations
 
 import queue
 import threading
+from _thread import start_new_thread
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
+from multiprocessing.synchronize import SemLock
 from threading import Thread, get_ident
 from typing import Any, Final
 
+from dscheck.testing.concurrency.scheduling.patched_locks import bind_semaphore
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, current_actor, run_traced
 
 _SCHEDULED: Final = "_dscheck_thread"
 """The attribute of a `Thread` that holds the scheduled thread which runs in its place."""
 _NATIVE_QUEUE: Final = queue.SimpleQueue
+_STARTING: Final[dict[Thread, Thread]] = threading._limbo  # type: ignore[attr-defined]
+"""The threads that `threading.enumerate` lists although they have not run yet."""
 
 _real_start: Final = Thread.start
 _real_join: Final = Thread.join
@@ -33,15 +38,26 @@ def _start(thread: Any) -> None:
     scheduled = caller.scheduler.spawn(partial(_run, thread, name), is_own=True)
     vars(thread).update({_SCHEDULED: scheduled, "_ident": scheduled.ident})
     thread._started._flag = True
+    _STARTING[thread] = thread
     for name, method in (("join", _join), ("is_alive", _is_alive)):
         if getattr(type(thread), name) is method:  # finalizers may call it when the patches are gone
             setattr(thread, name, partial(method, thread))
+
+
+def start_function(function: Callable[..., Any], args: tuple[Any, ...], keywords: Any = None) -> int | None:
+    """Replace `_thread.start_new_thread`."""
+    if get_ident() not in ScheduledThread.running:
+        return start_new_thread(function, args, keywords or {})
+    thread = Thread(target=function, args=args, kwargs=keywords, daemon=True)
+    thread.start()
+    return thread.ident
 
 
 def _run(thread: Thread, name: str) -> None:
     scheduled: ScheduledThread = vars(thread)[_SCHEDULED]
     active: dict[int, Thread] = threading._active  # type: ignore[attr-defined]
     worker, active[scheduled.ident] = active[scheduled.ident], thread  # for `current_thread`
+    del _STARTING[thread]
     current_actor.set(name)
     try:
         run_traced(scheduled.trace_call, thread.run)
@@ -90,5 +106,6 @@ METHOD_PATCHES: Final[tuple[tuple[type, str, Callable[..., Any]], ...]] = (
     (Thread, "join", _join),
     (Thread, "is_alive", _is_alive),
     (ThreadPoolExecutor, "submit", _submit),
+    (SemLock, "_make_methods", bind_semaphore),
 )
 """Each class, the name of its method, and the replacement."""

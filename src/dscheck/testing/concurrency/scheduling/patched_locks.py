@@ -32,7 +32,7 @@ class PatchedLock:
         thread = ScheduledThread.running.get(get_ident())
         if thread is None:
             return self._lock.acquire(blocking, timeout)  # type: ignore[no-any-return]
-        while not self._lock.acquire(blocking=False):
+        while not self._lock.acquire(False):
             # timers and periodic threads sleep in a wait for a condition
             is_sleep = thread.is_own and sys._getframe(1).f_code is Condition.wait.__code__
             seconds = None if timeout < 0 else timeout
@@ -46,6 +46,10 @@ class PatchedLock:
 
     def _is_free(self) -> bool:
         return not self._lock.locked()
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return type(self._lock)  # for `isinstance`
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._lock, name)  # the rest needs no patching
@@ -76,6 +80,25 @@ class PatchedRLock(PatchedLock):
         self._lock._acquire_restore(state)
 
     _acquire_restore = _restore  # the name that `Condition` uses
+
+
+class PatchedSemLock(PatchedLock):
+    """A replacement for the semaphore inside the locks, conditions and events of `multiprocessing`."""
+
+    def acquire(self, block: bool = True, timeout: float | None = None) -> bool:  # type: ignore[override]
+        """Acquire the semaphore, and return whether that succeeded."""
+        if get_ident() not in ScheduledThread.running:
+            return self._lock.acquire(block, timeout)  # type: ignore[no-any-return]
+        return super().acquire(block, -1 if timeout is None else max(timeout, 0))
+
+    def _is_free(self) -> bool:
+        return not self._lock._is_zero()
+
+
+def bind_semaphore(lock: Any) -> None:
+    """Replace `SemLock._make_methods`, which every lock of `multiprocessing` calls when it is created."""
+    lock._semlock = PatchedSemLock(lock._semlock)
+    lock.acquire, lock.release = lock._semlock.acquire, lock._semlock.release
 
 
 def wrap_existing_lock(value: object) -> Any:

@@ -17,7 +17,7 @@ from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final
 
 from dscheck.testing.concurrency.objects.introspection import get_attributes, is_among
-from dscheck.testing.concurrency.scheduling.own_threads import METHOD_PATCHES
+from dscheck.testing.concurrency.scheduling.own_threads import METHOD_PATCHES, start_function
 from dscheck.testing.concurrency.scheduling.patched_clocks import build_function_patches, patch_datetime
 from dscheck.testing.concurrency.scheduling.patched_locks import PatchedLock, PatchedRLock, wrap_existing_lock
 from dscheck.testing.concurrency.scheduling.scheduling_points import is_library_file
@@ -43,6 +43,7 @@ class Patcher:
             (threading.Lock, PatchedLock),
             (_thread.allocate_lock, PatchedLock),  # a different object since Python 3.13
             (_thread.RLock, PatchedRLock),
+            (_thread.start_new_thread, start_function),
             (queue.SimpleQueue, queue._PySimpleQueue),  # type: ignore[attr-defined]
             (asyncio.new_event_loop, partial(create_event_loop, asyncio.new_event_loop)),
             *build_function_patches(),

@@ -17,6 +17,8 @@ _LIBRARY_PREFIXES: Final = (*library_folders(), "<frozen")
 _NOT_UNDER_TEST: Final = TEST_TOOLS | sys.stdlib_module_names
 _RUN_MODULE: Final = "dscheck.testing.concurrency.execution"
 _SCHEDULER_MODULES: Final = (_RUN_MODULE, "dscheck.testing.concurrency.scheduling.", ModuleState.__module__)
+_ENTRIES: Final = ("run_traced", "run_handle")
+"""The functions of the scheduler that call the code under test."""
 
 _LOCAL_OPCODES: Final = frozenset(
     {
@@ -79,23 +81,29 @@ def is_library_file(file: str) -> bool:
     return file.startswith(_LIBRARY_PREFIXES)
 
 
-def describe_place(frame: FrameType | None) -> str:
+def describe_place(innermost: FrameType | None) -> str:
     """Return the outermost function under test in a run's stack, and the innermost line."""
-    frames = []
+    frames, frame = [], innermost
     while frame is not None and frame.f_globals.get("__name__") != _RUN_MODULE:
         if _get_package(frame) not in _NOT_UNDER_TEST:
             frames.append(frame)
         frame = frame.f_back
+    if not frames and innermost and _get_package(innermost) != "dscheck" and is_interruptible(innermost):
+        frames = [innermost]  # the standard library
     if not frames:
-        return "dscheck or the standard library"
+        return "dscheck"
     return f"{frames[-1].f_code.co_qualname} at {frames[0].f_code.co_filename}:{frames[0].f_lineno}"
 
 
-def is_interruptible(frame: FrameType | None) -> bool:
+def is_interruptible(innermost: FrameType | None) -> bool:
     """Return whether an exception may be raised in a frame, because the scheduler is not at work there."""
+    frame = innermost
     while frame is not None and _get_package(frame) in sys.stdlib_module_names:
         frame = frame.f_back
-    return frame is not None and not str(frame.f_globals.get("__name__")).startswith(_SCHEDULER_MODULES)
+    if frame is None:
+        return False
+    has_called_out = frame is not innermost and frame.f_code.co_name in _ENTRIES
+    return has_called_out or not str(frame.f_globals.get("__name__")).startswith(_SCHEDULER_MODULES)
 
 
 def _get_package(frame: FrameType) -> str:

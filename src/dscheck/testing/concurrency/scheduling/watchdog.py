@@ -88,9 +88,18 @@ class _Watchdog:
             if thread == self._test_thread and self.can_signal and _SIGNAL:
                 signal.pthread_kill(thread, _SIGNAL)
             elif is_interruptible(sys._current_frames().get(thread)):
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                    ctypes.c_ulong(thread), ctypes.py_object(Abandoned)
-                )
+                _raise_in(thread)
+
+
+def _raise_in(thread: int) -> None:
+    """Raise Abandoned in another thread, as soon as it runs Python code again.
+
+    That may be never. In Python 3.11, traced code hangs while the interpreter has an exception pending, so
+    this thread takes one too, which clears that flag.
+    """
+    with suppress(Abandoned):
+        for ident in (thread, get_ident()):
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(ident), ctypes.py_object(Abandoned))
 
 
 def _abandon(_: int, frame: FrameType | None) -> None:
