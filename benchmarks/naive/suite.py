@@ -29,5 +29,7 @@ CASES: Final = {
     "waiting_line": Case("WaitingLine", {"n": 5}, {"n": 2}),
     "semaphore": Case("Semaphore", {"n": 5, "permits": 6}, {"n": 2, "permits": 2}),
     "life": Case("Life", {"rows": 4, "columns": 4}, {"rows": 2, "columns": 2}),
+    "job_tracker": Case("JobTracker", {"n": 3, "jobs": 7}, {"n": 2, "jobs": 2}),
+    "consumer_group": Case("ConsumerGroup", {"n": 4, "partitions": 6}, {"n": 2, "partitions": 2}),
 }
 """By the name of the module in `models/`."""
