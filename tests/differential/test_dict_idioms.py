@@ -6,15 +6,29 @@ The same generated lines run as steps of a model, in each kind of run, and on an
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
+from contextlib import suppress
 from copy import deepcopy
 from types import SimpleNamespace
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from differential.grammar import texts
-from dscheck import DscheckError, Model, Verdict, action, always, each, explore, follow, require, var
+from dscheck import (
+    DscheckError,
+    Model,
+    Verdict,
+    action,
+    always,
+    before,
+    each,
+    every_step,
+    explore,
+    follow,
+    require,
+    var,
+)
 
 FORMS = {
     "key": ("0", "1", "2", "3"),
@@ -171,3 +185,37 @@ def test_dicts_match_python(program):
     for kind in ("off", "on", "follow"):
         outcome = run_model(kind, build_model(steps, states), len(steps))
         assert end in outcome if end else not outcome, (kind, outcome)
+
+
+def build_branching_model(steps):
+    """Return a model that tries each step in each state: first before a guard that fails, then in full."""
+
+    def attempt(self, number, is_enabled):
+        with suppress(KeyError, RuntimeError):
+            steps[number](self)
+        require(is_enabled)
+
+    def observes(self):
+        return bool(before(lambda: describe(self)) + describe(self))
+
+    attempt.__annotations__ = {"number": range(len(steps)), "is_enabled": bool}
+    variables = {name: var(deepcopy(value), fixed_keys=False) for name, value in INITIAL.items()}
+    body = {"table": var(each({})), "__annotations__": {"table": dict[range(2), dict]}}
+    body |= {"attempt": action(attempt), "observes": every_step(observes)}
+    return type("Branching", (Model,), variables | body)()
+
+
+@pytest.mark.slow
+@given(PROGRAMS)
+@example([["self.table[0] = n.setdefault(1, dict())"]])
+def test_a_direct_run_leaves_nothing_for_the_next(program):
+    def list_states(direct):
+        model = build_branching_model(list(map(compile_step, program)))
+        try:
+            result = explore(model, direct=direct, depth=2, audit="none", workers=1)
+        except DscheckError as error:
+            return str(error)
+        states = [variables for _, variables in result.to_networkx().nodes.data("variables")]
+        return result.verdict, result.transitions, states
+
+    assert list_states("on") == list_states("off")

@@ -522,3 +522,28 @@ def test_an_adapter_gets_dicts_that_it_may_change():
     conforms(Clocks(crashes=0), Adapter)
     with pytest.raises(AssertionError, match="clock"):
         conforms(Clocks(crashes=0), Deaf)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda self: self.rows[0].__setitem__(0, True),
+        lambda self: heapq.heappush(self.rows[0], 0),
+        lambda self: set.add(self.sets[0], 2),
+        lambda self: self.maps[0].update(b=self.maps[0].pop("a")),
+    ],
+)
+def test_a_direct_run_notices_any_change_to_a_container_in_a_dict(change):
+    class Nested(Model):
+        rows = var({0: [1]}, fixed_keys=False)
+        sets = var({0: {1}}, fixed_keys=False)
+        maps = var({0: {"a": 1}}, fixed_keys=False)
+
+        @action
+        def step(self, is_enabled: bool):
+            change(self)
+            require(is_enabled)
+
+    result = explore(Nested(), direct="on", depth=1)
+    assert result.levels == (1, 1)
+    assert [(cost.direct_runs > 0, cost.tracked_runs) for cost in result.profile] == [(True, 0)]

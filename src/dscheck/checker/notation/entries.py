@@ -67,6 +67,8 @@ class EntryBuffer:
         """The keys that it has removed, also those that it has added again."""
         self._whole: dict[Any, Any] | None = None
         """After the first use of all entries, the dict. It replaces `_used` and `_removed`."""
+        self._knows_all = False
+        """Whether `_stored` has all entries without any observation."""
 
     def has(self, name: Hashable) -> bool:
         if self._whole is not None:
@@ -122,10 +124,16 @@ class EntryBuffer:
             note_use(self._collection.name)
         return self._whole
 
+    def adopt(self, whole: dict[Any, Any], stored: dict[Any, Entry]) -> None:
+        """Take over a dict that the run has changed elsewhere, and the entries that it was made from."""
+        self._whole, self._stored, self._knows_all = whole, stored.copy(), True
+
     def prepare_write(self, assigned: dict[Any, Any] | None) -> Callable[[], None]:
         """Return a function that writes the changes, or else the entries of a dict that was assigned."""
+        is_blind = assigned is not None and not self._knows_all
         if assigned is not None:
-            removed = [name for name in self._run.members(self._collection) if name not in assigned]
+            present = self._run.members(self._collection) if is_blind else self._stored
+            removed = [name for name in present if name not in assigned]
         elif self._whole is not None:
             removed = [name for name, entry in self._stored.items() if entry and name not in self._whole]
         else:
@@ -137,12 +145,12 @@ class EntryBuffer:
             suffix: tuple[int, ...] = ()
             if self._is_ordered:
                 suffix = self._stored[name][1:] if whole is None else (position,)
-            if stored and stored[0] is value and stored[1:] == suffix and assigned is None:
+            if stored and stored[0] is value and stored[1:] == suffix and not is_blind:
                 continue
             check_value(name := restore_nodes(name, self._collection), f"a key of {self._collection}")
             place = self._find_place(name)
             entry = (self._freeze(place, value), *suffix)
-            if assigned is not None or not stored or key(entry) != key(stored):
+            if is_blind or not stored or key(entry) != key(stored):
                 changes[place] = entry
         return lambda: self._write(changes)
 

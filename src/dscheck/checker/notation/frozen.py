@@ -45,8 +45,8 @@ class SortedSet(set[Any]):
     _builtin_class: ClassVar[type] = set
 
     def __iter__(self) -> Iterator[Any]:
-        members = super().__iter__()
-        for member in in_order({*self}):
+        members = set.__iter__(self)
+        for member in in_order({*self}) if len(self) > 1 else {*self}:
             next(members)  # it raises if the set has changed its size
             yield member
         next(members, None)

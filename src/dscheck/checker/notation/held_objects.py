@@ -85,6 +85,11 @@ class Bindings:
         self.checks: list[Callable[[], None]] = []
         """They run before the commit, and may raise ModelError."""
 
+    @property
+    def has_containers(self) -> bool:
+        """Whether any variable other than a counter is in use."""
+        return bool(self.buffers) or any(hasattr(held, "builtin") for held in self._current.values())
+
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         """Return the object bound to a target; `make` creates it at the first use."""
         if target not in self._current:

@@ -197,6 +197,8 @@ def _is_rebuilt_class(cls: Any) -> bool:
     info = inspect_type(cls)
     if info.is_trusted or info.is_opaque or cls.__eq__ is object.__eq__:
         return False
+    if hasattr(cls, "_invalid_reason"):  # a variable, which is no record
+        return False
     return issubclass(cls, tuple | frozenset) or (
         info.content is None and bool(info.slots or info.dict_descriptor)
     )

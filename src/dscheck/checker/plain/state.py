@@ -36,7 +36,7 @@ from dscheck.checker.plain.containers import (
     Unsupported,
     Written,
 )
-from dscheck.checker.plain.dicts import PlainDict, load_entry
+from dscheck.checker.plain.dicts import OpenDicts, PlainDict, load_entry
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -59,15 +59,14 @@ class PlainState:
 
     def __init__(self, *models: Model) -> None:
         self.written: Written = {}
-        self.needs_finish = False
+        self.needs_finish: bool | OpenDicts = False
         """Whether the run has an effect that neither `written` nor `assigned` shows."""
         self.attributes: dict[Any, dict[str, Any]] = {}
         """The instance dict of each model and node while the state is installed."""
         self.sets: dict[Collection, PlainSet] = {}
         self.dicts: dict[Collection, dict[Any, Any]] = {}
         """The entries of each dict variable."""
-        self.buffers: dict[Any, Any] = {}
-        """Those of the run's bindings, if it has any."""
+        self.open_dicts = OpenDicts(self)
         self.defaults: Written = {}
         """The entries that the run has inserted by reading a `defaultdict`."""
         self.restored: list[Any] = []
@@ -75,6 +74,7 @@ class PlainState:
         self.homes: dict[Place, _Home] = {}
         """Where each place is stored that is neither a list nor a member of a set or dict."""
         self._sequences: dict[Place, PlainSequence] = {}
+        self._plain_dicts: dict[Collection, PlainDict] = {}
         self.assigned: dict[int, tuple[Any, Any, dict[Any, Any], Hashable]] = {}
         """By the id of a container: the container, the object that replaces it in this run, and its home."""
         self.borrowed: list[tuple[Any, Any]] = []
@@ -108,6 +108,8 @@ class PlainState:
 
     def loader(self, place: Place) -> Setter:
         """Return the function that sets the value of a place without logging it."""
+        if place.within in self._plain_dicts:
+            return partial(self._plain_dicts[place.within].load, place)
         if place.within in self.dicts:
             return partial(load_entry, self.dicts[place.within], place)
         if place.within is not None:
@@ -134,7 +136,6 @@ class PlainState:
     def swap_bindings(self, bindings: Bindings | None) -> Bindings | None:
         """Replace the bindings, and return the previous ones. Those of one state are not valid in another."""
         previous, self._bindings = self._bindings, bindings
-        self.buffers = bindings.buffers if bindings else {}
         return previous
 
     def finish(self, read_only: Layout | None = None) -> None:
@@ -143,9 +144,11 @@ class PlainState:
         Raises:
             Unsupported: Two variables refer to one container.
         """
+        if self.open_dicts.dicts:
+            self._log_dicts(read_only)
         if self._bindings is not None:
             self._bindings.commit()
-            if self.buffers:
+            if self._bindings.buffers:
                 self._finish_dicts(self._bindings, read_only)
         if self.assigned:
             self._log_assignments()
@@ -164,6 +167,8 @@ class PlainState:
                 attributes[name] = original
         if self.assigned:
             self._undo_assignments()
+        if self.open_dicts.dicts:
+            self.open_dicts.close()
 
     # -- construction
 
@@ -208,13 +213,16 @@ class PlainState:
 
     def _add_dict(self, variable: DictVariable, owner: Any, attributes: dict[str, Any]) -> Setter:
         name = variable.name
-        attributes[name] = original = PlainDict(
-            owner.layout.collection(owner, name), self, Target(owner, variable)
-        )
+        collection = owner.layout.collection(owner, name)
+        original = PlainDict(collection, self, Target(owner, variable))
+        attributes[name] = self._plain_dicts[collection] = original
 
         def assign(value: Any) -> None:
+            if value is attributes[name]:  # as in `s.known |= ...`
+                return
             if isinstance(value, PlainDict):
                 value.bind()
+            original.open()
             variable.set(owner, value)
             self._assigned_dicts.append((attributes, name, original))
             attributes[name] = variable.get(owner)
@@ -237,6 +245,12 @@ class PlainState:
         return assign
 
     # -- assignments of whole containers
+
+    def _log_dicts(self, read_only: Layout | None) -> None:
+        may_share = self._bindings is not None and self._bindings.has_containers
+        assigned = [content for _, content, _, _ in self.assigned.values()]
+        if may_share or not self.open_dicts.write_changes(self.written, assigned, read_only):
+            self.open_dicts.move_to_buffers()
 
     def _finish_dicts(self, bindings: Bindings, read_only: Layout | None) -> None:
         assigned = [id(content) for _, content, _, _ in self.assigned.values()]

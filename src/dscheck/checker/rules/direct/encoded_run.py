@@ -18,6 +18,7 @@ from dscheck.checker.notation.run import ABSENT, Place
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import is_valid_class, key
 from dscheck.checker.plain.containers import Unsupported
+from dscheck.checker.plain.dicts import FlatEntry
 from dscheck.checker.plain.run import PlainRun
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun, observe_state
@@ -97,7 +98,9 @@ class EncodedState:
         is_valid: bool,
         item_keys: tuple[Hashable, ...] | None,
     ) -> int:
-        if not is_valid:
+        if type(value) is FlatEntry:
+            value = value.to_entry()
+        elif not is_valid:
             copied: list[Any] = []
             value = to_value(value, slot.place, copied)
             if copied and not {*map(id, copied)}.isdisjoint(map(id, self._plain.restored)):
@@ -168,6 +171,9 @@ class EncodedRun(PlainRun):
         return container[name]
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
+        return self.state.open_dicts.call_aside(partial(self._evaluate_before, function))
+
+    def _evaluate_before(self, function: Callable[[], Any]) -> Any:
         step, self.step = self.step, None
         if step is None:
             raise Unsupported
