@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple, dataclass, field
 from typing import Any
 
@@ -273,12 +273,7 @@ def _split_entries(text: str) -> dict[str, str] | None:
     value = _parse(text) if text.startswith("{") else None
     if not isinstance(value, ast.Dict) or None in value.keys:
         return None
-    encoded = text.encode()
-    parts = (
-        [encoded[one.col_offset : one.end_col_offset].decode() for one in nodes if one]
-        for nodes in (value.keys, value.values)
-    )
-    return dict(zip(*parts, strict=True))
+    return dict(zip(_list_sources(text, value.keys), _list_sources(text, value.values), strict=True))
 
 
 def _parse(text: str) -> ast.expr | None:
@@ -289,13 +284,11 @@ def _parse(text: str) -> ast.expr | None:
 
 
 def _split_elements(text: str) -> list[str]:
-    """Return the source text of each element or entry of a collection; empty if it does not parse."""
-    match _parse(text):
-        case ast.Dict(keys=keys, values=values):
-            spans = [(key or item, item) for key, item in zip(keys, values, strict=True)]
-        case ast.List(elts=elements) | ast.Set(elts=elements):
-            spans = [(element, element) for element in elements]
-        case _:
-            return []
+    """Return the source text of each element of a list or set; empty for any other text."""
+    value = _parse(text)
+    return _list_sources(text, value.elts) if isinstance(value, ast.List | ast.Set) else []
+
+
+def _list_sources(text: str, nodes: Iterable[ast.expr | None]) -> list[str]:
     encoded = text.encode()
-    return [encoded[first.col_offset : last.end_col_offset].decode() for first, last in spans]
+    return [encoded[node.col_offset : node.end_col_offset].decode() for node in nodes if node]
