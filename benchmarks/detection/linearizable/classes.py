@@ -16,7 +16,7 @@ _ATTRIBUTES: Final = ("data", "total", "other", "label", "notes", "is_on", "tags
 _LOCKS: Final = ("threading.Lock()", "threading.RLock()", "threading.Condition()", "threading.Semaphore()")
 _TASK_LOCKS: Final = ("asyncio.Lock()", "asyncio.Semaphore()")
 _PREAMBLES: Final = ("", "", "", 'log.debug("called")', "self._require_open()")
-_MODULE: Final = """import asyncio, collections, functools, logging, threading
+_MODULE: Final = """import asyncio, collections, functools, logging, threading, time
 
 log = logging.getLogger(__name__)
 

@@ -251,7 +251,54 @@ KINDS: Final = {
             Method("term epoch", "", "return $total"),
         ),
     ),
+    "breaker": Kind(
+        "Breaker Fuse Guard",
+        "$total = 0\n$other = False\n$data = time.monotonic() + 60",
+        (
+            Method("fail trip report_failure", "", "$total += 1"),
+            Method(
+                "admit probe try_again",
+                "",
+                "is_trial = $total >= 5 and not $other",
+                "if is_trial:\n    $other = True\nreturn is_trial",
+                "fail",
+            ),
+            Method(
+                "renew extend prolong",
+                "",
+                "has_expired = time.monotonic() > $data",
+                "if has_expired:\n    $data = time.monotonic() + 60\nreturn has_expired",
+                "renew",
+            ),
+            Method("succeed recover report_success", "", "$total, $other = 0, False"),
+            Method("failures errors", "", "return $total"),
+        ),
+    ),
+    "batch": Kind(
+        "Batch Spool Collector",
+        "$data = set()\n$total = 10",
+        (
+            Method("collect gather stage", "key: KEY", "$data.add(key)"),
+            Method(
+                "ship send_full emit",
+                "",
+                "is_full = len($data) >= 128",
+                "if is_full:\n    $data.clear()\nreturn is_full",
+                "collect",
+            ),
+            Method("spend consume use_credit", "", "$total = max($total - 1, 0)"),
+            Method(
+                "refill top_up recharge",
+                "",
+                "is_empty = $total == 0",
+                "if is_empty:\n    $total = 10\nreturn is_empty",
+                "spend",
+            ),
+            Method("staged batch_size", "", "return len($data)"),
+        ),
+    ),
 }
+"""The races of the last two kinds lie behind a threshold: a count, a size or a time."""
 
 EXTRA_STATE: Final = "$label = None\n$notes = []\n$is_on = False\n$tags = set()\n$limit = 3"
 EXTRAS: Final = (

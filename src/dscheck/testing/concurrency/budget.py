@@ -14,13 +14,13 @@ from typing import Final
 from dscheck.common.errors import ControlFlow, DscheckError
 
 # The nominal cost of each kind of work; see the `add_` methods of `Work`.
-_RUN_SECONDS: Final = 900e-6
-_STEP_SECONDS: Final = 40e-6
+_RUN_SECONDS: Final = 800e-6
+_STEP_SECONDS: Final = 20e-6
 _LINE_SECONDS: Final = 0.4e-6
 _LOOP_SECONDS: Final = 600e-6
 _FINGERPRINT_SECONDS: Final = 120e-6
 _ITEM_SECONDS: Final = 3e-6
-_SETUP_SECONDS: Final = 15e-6
+_SETUP_SECONDS: Final = 20e-6
 _INSTRUCTION_SECONDS: Final = 1e-6
 _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
@@ -90,9 +90,9 @@ class Work:
         """Count a fingerprint of this length."""
         self.seconds += _FINGERPRINT_SECONDS + items * _ITEM_SECONDS
 
-    def add_setup(self, calls: int) -> None:
+    def add_setup(self, calls: int, *, has_loop: bool) -> None:
         """Count this many calls without scheduling points."""
-        self.seconds += calls * _SETUP_SECONDS
+        self.seconds += calls * _SETUP_SECONDS * (4 if has_loop else 1)
 
     def add_instructions(self, count: int) -> None:
         """Count the recording of this many instructions."""

@@ -247,7 +247,7 @@ class ProgramRun:
         client = Client(
             self.instance, loop=None, loop_members=None, enters_contexts=enters, keeps_results=False
         )
-        self._subject.work.add_setup(len(calls))
+        self._subject.work.add_setup(len(calls), has_loop=bool(self._loop))
         try:
             if self._loop:
                 self._tasks.append(self._loop.create_task(self._guard(partial(client.set_up, calls))))

@@ -322,7 +322,7 @@ class _TestRunner:
             yield self._check_pairs(phase, budget.remaining * weights[number] / sum(weights[number:]))
 
     def _check_pairs(self, phase: _Phase, seconds: float) -> Coverage:
-        """Run the enumeration. It gets at most two thirds of the runs that generated programs may have."""
+        """Run the enumeration. It gets at most as many runs as generated programs may have."""
         self._enter(phase)
         options, examples = self._options, self._calls.examples
         for name in list(phase.members):
@@ -336,7 +336,7 @@ class _TestRunner:
         runs = options["schedules"] * (options.get("settings") or settings()).max_examples
         search = PairSearch(self._subject, self._checker, self._calls, phase.members, options["calls"])
         work, extension = self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS)
-        budget = Budget(work, min(seconds, convert_runs(runs * 2 // 3)))
+        budget = Budget(work, min(seconds, convert_runs(runs)))
         coverage = search.run(budget, extended=Budget(work, budget.remaining + extension))
         if search.failures:
             first, *others = search.failures.values()

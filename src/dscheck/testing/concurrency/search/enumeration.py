@@ -10,11 +10,10 @@ that no sequential order does. It is followed up with a further call or a second
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import product
-from operator import countOf
 from random import Random
 from typing import Final, TypeVar
 
@@ -47,11 +46,13 @@ _Check = Callable[[Case], Stream]
 _Group = list[list[Case]]
 """The cases of two members, by their behaviours."""
 
-_EXPLORATION_SHARE: Final = 0.3
+_EXPLORATION_SHARE: Final = 0.25
+"""The part of the budget that goes to finding states before they are raced."""
 _FAILURE_SHARE: Final = 0.25
 """After the first failure, the part of the remaining budget that may go to finding others."""
 _SHRINKING_SECONDS: Final = 1.0
 _RUNS_PER_TURN: Final = 3
+_MAIN_WEIGHT: Final = 10
 _FOLLOW_UP_WEIGHT: Final = 6
 _MAX_FOLLOW_UPS: Final = 2
 """The number of runs of two members that are followed up for the same reason."""
@@ -76,74 +77,110 @@ class PairSearch:
         self._prober = Prober(subject, checker, calls, max_calls)
         self._explorer = Explorer(subject, checker, self._prober, strategies)
         self._random = Random(0)
-        self._streams, self._follow_ups = Streams(self._work), Streams(self._work)
+        self._streams = Streams(self._work)
+        self._by_kind: dict[Hashable, Streams] = {}
+        self._seen: set[tuple[Probe, Probe]] = set()
+        self._grouped_states = 0
         self._suspicions: Counter[Hashable] = Counter()
-        self._unfinished: Counter[frozenset[str]] = Counter()
-        """By pair of members, the groups whose likeliest preemptions have yet to run."""
+        self._uncovered: dict[tuple[str, ...], _Group] = {}
+        """The ordered pairs of members whose likely preemptions have run in no case, with their cases."""
+        self._pairs: set[frozenset[str]] = set()
 
     def run(self, budget: Budget, extended: Budget) -> Coverage:
         """Search until the budget is spent. A search that is too short for a verdict may use `extended`."""
-        self._explorer.run(Budget(self._work, budget.remaining * _EXPLORATION_SHARE), extended)
-        groups = self._group_cases()
-        self._unfinished.update(self._name_pair(group[0][0]) for group in groups)
-        self._streams.add(Streams(self._work, map(self._cover, groups)), 10)
+        self._explorer.begin(extended)
+        self._streams.add(self._advance(budget.remaining * _EXPLORATION_SHARE), _MAIN_WEIGHT)
+        has_failed = False
+        while not self._streams.has_ended and not (extended if self._is_short else budget).is_spent:
+            next(self._streams)
+            if self.failures and not has_failed:
+                budget, has_failed = Budget(self._work, budget.remaining * _FAILURE_SHARE), True
+        last_steps = self._cover_in_order()
+        while not (self.failures or self._count_covered() or extended.is_spent) and self._uncovered:
+            next(last_steps)
+        states, was_cut = self._explorer.states, extended.is_spent or not self._streams.has_ended
+        pairs = len(self._members) * (len(self._members) + 1) // 2
+        return Coverage(self._count_covered(), pairs, len(states), max(map(len, states), default=0), was_cut)
+
+    def _advance(self, seconds: float) -> Stream:
+        """In turn, find more states for this long, and run the likeliest preemptions in them."""
         every, few, first, later = slice(None), slice(3), slice(1), slice(1, None)
-        for weight, cases, check in (
-            (4, every, partial(self._check_triples, sees_partial_update)),
+        kinds = (
+            (6, every, partial(self._check_triples, sees_partial_update)),
             (3, every, self._check_events),
             (3, later, partial(self._check_pair, Rank.LIKELY)),
             (3, few, partial(self._check_triples, may_come_between)),
             (2, few, partial(self._check_pair, Rank.POSSIBLE)),
             (1, first, self._check_two_preemptions),
             (1, first, partial(self._check_pair, Rank.UNLIKELY)),
-        ):
-            self._streams.add(
-                Streams(self._work, (self._spread(check, one, cases) for one in groups)), weight
-            )
-        has_failed = False
-        while not self._streams.has_ended and not (extended if self._is_short else budget).is_spent:
-            next(self._streams)
-            if self.failures and not has_failed:
-                budget, has_failed = Budget(self._work, budget.remaining * _FAILURE_SHARE), True
-        states, was_cut = self._explorer.states, extended.is_spent or not self._streams.has_ended
-        pairs = len(self._members) * (len(self._members) + 1) // 2
-        return Coverage(self._count_covered(), pairs, len(states), max(map(len, states), default=0), was_cut)
+        )
+        while True:
+            yield from self._explorer.run(Budget(self._work, seconds))
+            groups = self._group_new_cases()
+            for (weight, cases, check), group in product(kinds, groups):
+                self._plan(check, weight, self._spread(check, group, cases))
+            yield from Streams(self._work, map(self._cover, groups))
+            if self._explorer.has_ended or self.failures:
+                return
+
+    def _plan(self, kind: Hashable, weight: int, stream: Stream) -> None:
+        """Add a stream to those of its kind, which together have this weight."""
+        streams = self._by_kind.setdefault(kind, Streams(self._work))
+        if streams.has_ended:
+            self._streams.add(streams, weight)
+        streams.add(stream)
 
     @property
     def _is_short(self) -> bool:
-        return not self.failures and (self._checker.statistics.is_short or not self._count_covered())
+        return not self.failures and (self._checker.statistics.is_short or not self._pairs)
 
     def _count_covered(self) -> int:
-        return countOf(self._unfinished.values(), 0)
+        return len(self._pairs.difference(map(frozenset, self._uncovered)))
 
-    def _group_cases(self) -> list[_Group]:
-        """Return the cases of two calls. States in which both have the same probes give one case."""
+    def _group_new_cases(self) -> list[_Group]:
+        """Return the cases of two calls in the new states. Equal probes in two states give one case."""
         calls, numbers = self._prober.calls, self._prober.client_calls
         keys = [repr(calls[one][1:2]) for one in numbers]  # the first argument is often a key
         seconds = [one for one in numbers if not takes_result(calls[one])]  # client 2 has no result yet
         pairs = [pair for pair in product(numbers, seconds) if self._may_race(*pair)]
-        groups: defaultdict[Hashable, dict[Hashable, list[Case]]] = defaultdict(dict)
-        seen: set[tuple[Probe, Probe]] = set()
-        for (prefix, probes), (first, second) in product(self._explorer.states.items(), pairs):
+        groups: defaultdict[tuple[str, ...], dict[Hashable, list[Case]]] = defaultdict(dict)
+        states, seen = list(self._explorer.states.items())[self._grouped_states :], self._seen
+        self._grouped_states += len(states)
+        for (prefix, probes), (first, second) in product(states, pairs):
             if (one := probes.get(first)) and (other := probes.get(second)) and (one, other) not in seen:
                 seen.add((one, other))
                 kind = one.behaviour, other.behaviour, keys[first] == keys[second]
                 group = groups[calls[first][0], calls[second][0]]
                 group.setdefault(kind, []).append(Case(prefix, (first,), (second,)))
-        self._work.add_cases(len(seen) // 5)
-        return [list(group.values()) for group in groups.values()]
+        self._work.add_cases(len(states) * len(pairs) // 20)
+        if not self._pairs:
+            self._pairs = set(map(frozenset, groups))
+            self._uncovered = {names: list(group.values()) for names, group in groups.items()}
+        # the simplest behaviours come first, and then those that were hardest to reach
+        return [[first, *reversed(rest)] for first, *rest in map(dict.values, groups.values())]
 
     def _may_race(self, first: int, second: int) -> bool:
         """A call may rightly share another's error, so calls with `Raises` meet only their own kind."""
         return is_failing(self._prober.calls[first]) == is_failing(self._prober.calls[second])
 
+    def _name_calls(self, case: Case) -> tuple[str, ...]:
+        return tuple(self._prober.calls[calls[0]][0] for calls in (case.first, case.second))
+
     def _name_pair(self, case: Case) -> frozenset[str]:
-        return frozenset(self._prober.calls[calls[0]][0] for calls in (case.first, case.second))
+        return frozenset(self._name_calls(case))
 
     def _cover(self, group: _Group) -> Stream:
         """Run the likely preemptions of one case for each pair of behaviours."""
         yield from self._spread(partial(self._check_pair, Rank.LIKELY), group, slice(1))
-        self._unfinished[self._name_pair(group[0][0])] -= 1
+        self._uncovered.pop(self._name_calls(group[0][0]), None)
+
+    def _cover_in_order(self) -> Stream:
+        """Like `_cover`, but finish each case before the next, so that some pair is covered soon."""
+        for names, group in list(self._uncovered.items()):
+            for alike in group:
+                yield from self._check_all(partial(self._check_pair, Rank.LIKELY), alike[:1])
+            self._uncovered.pop(names, None)
+            yield
 
     def _spread(self, check: _Check, group: _Group, cases: slice) -> Stream:
         yield from Streams(self._work, (self._check_all(check, alike[cases]) for alike in group))
@@ -175,32 +212,42 @@ class PairSearch:
             yield first.footprint, second.footprint
 
     def _select(self, case: Case, rank: Rank) -> list[Preemption]:
-        return [
-            point.preemption
+        return self._order(
+            point
             for first, second in self._get_footprints(case)
             for point in first.points
             if rank_preemption(point, second) is rank
-        ]
+        )
+
+    def _order(self, points: Iterable[Point]) -> list[Preemption]:
+        """Put the points in rare branches first. Otherwise the order is random, as a race spans several."""
+        frequencies = self._prober.frequencies
+        ordered = sorted(self._shuffle(list(points)), key=lambda point: frequencies[point.place])
+        return [point.preemption for point in ordered]
 
     def _shuffle(self, items: Sequence[_T]) -> list[_T]:
         return self._random.sample(items, len(items))
 
     def _take_turns(self, run: Callable[[_T], object], items: Sequence[_T]) -> Stream:
-        """Make a run for each item. The order is random, because a race usually spans several points."""
-        for number, item in enumerate(self._shuffle(items), 1):
-            run(item)
-            if number % _RUNS_PER_TURN == 0 or number == len(items):
+        """Make a run for each item, and yield between turns."""
+        for number, item in enumerate(items):
+            if number and number % _RUNS_PER_TURN == 0:
                 yield
+            run(item)
 
     def _preempt(self, case: Case, preemptions: Sequence[Preemption]) -> Stream:
         if preemptions and max(len(case.first), len(case.second)) <= self._prober.max_calls:
             yield from self._take_turns(Race(case, self._prober, self._checker).run, preemptions)
+            yield
 
     def _check_pair(self, rank: Rank, case: Case) -> Stream:
         """Run the preemptions of a rank."""
         if preemptions := self._select(case, rank):
             race = Race(case, self._prober, self._checker)
             yield from self._take_turns(partial(self._examine, case, race), preemptions)
+            if rank is Rank.LIKELY:
+                self._uncovered.pop(self._name_calls(case), None)
+            yield
 
     def _check_events(self, case: Case) -> Stream:
         """Run the preemptions by timers, cancellations and the object's own threads and tasks."""
@@ -211,24 +258,24 @@ class PairSearch:
                     {one.preemption for one in first.points},
                 )
                 events = [one for one in race.run().alternatives if one not in known]
+                yield from self._take_turns(partial(self._examine, case, race), self._shuffle(events))
                 yield
-                yield from self._take_turns(partial(self._examine, case, race), events)
 
     def _check_triples(self, is_likely: Callable[[Point, Accesses, Accesses], bool], case: Case) -> Stream:
         """Let client 2 make a further call before the preempted one goes on."""
         probes = self._explorer.states[case.prefix]
         for first, second in self._get_footprints(case) if not self.failures else ():
             points = [point for point in first.points if second.may_run_at(point)]
-            for third in self._shuffle(list(probes)) if points else ():
+            for third in sorted(self._shuffle(list(probes)), key=case.second.count) if points else ():
                 self._work.add_cases(1 + len(points) // 20)
                 footprint, accesses = probes[third].footprint, self._prober.accesses[third]
                 likely = (one for one in points if is_likely(one, second.total, accesses))
                 if self._may_race(case.first[0], third):
-                    preemptions = [point.preemption for point in likely if footprint.may_run_at(point)]
+                    preemptions = self._order(filter(footprint.may_run_at, likely))
                     yield from self._preempt(case.extend(1, (third,)), preemptions)
 
     def _check_two_preemptions(self, case: Case) -> Stream:
-        for preemption in self._shuffle(self._select(case, Rank.LIKELY)):
+        for preemption in self._select(case, Rank.LIKELY):
             yield from self._preempt_again(preemption, case)
 
     def _preempt_again(self, preemption: Preemption, case: Case) -> Stream:
@@ -236,6 +283,7 @@ class PairSearch:
         race = Race(case, self._prober, self._checker)
         schedules = self._shuffle(list(race.run(preemption).extend_schedule()))[:_MAX_SAMPLE]
         yield from self._take_turns(race.check, list(map(Choices, schedules)))
+        yield
 
     def _examine(self, case: Case, race: Race, preemption: Preemption) -> None:
         """Run a preemption, and plan follow-ups if the run is suspicious."""
@@ -245,9 +293,7 @@ class PairSearch:
         if (branches := self._prober.find_new_instructions(run.operations)) and self._is_new(case, branches):
             checks += [partial(self._interrupt_longer, preemption), partial(self._preempt_again, preemption)]
         for check in checks:
-            if self._follow_ups.has_ended:
-                self._streams.add(self._follow_ups, _FOLLOW_UP_WEIGHT)
-            self._follow_ups.add(self._check_all(check, [case]))
+            self._plan("follow-ups", _FOLLOW_UP_WEIGHT, self._check_all(check, [case]))
 
     def _is_new(self, case: Case, reason: Hashable) -> bool:
         self._suspicions[key := (self._name_pair(case), reason, len(case.prefix))] += 1

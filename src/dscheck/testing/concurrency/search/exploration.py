@@ -57,17 +57,22 @@ class Explorer:
         self._pauses = prober.add_calls([(PASS_TIME, seconds) for seconds in _PAUSES])
         self._distinct: dict[str, Prefix] = {}
 
-    def run(self, budget: Budget, extended: Budget) -> None:
-        """Find states until the budget is spent. The initial state may use the extended budget."""
+    @property
+    def has_ended(self) -> bool:
+        return not self._queue
+
+    def begin(self, budget: Budget) -> None:
+        """Probe the initial state."""
         for _ in self._visit((), 0):
-            if extended.is_spent:
+            if budget.is_spent:
                 return
+
+    def run(self, budget: Budget) -> Stream:
+        """Take steps until the budget is spent."""
         while self._queue and not budget.is_spent:
             step = heappop(self._queue)[-1]
             try:
-                for _ in step():
-                    if budget.is_spent:
-                        return
+                yield from step()
             except RunTooLong:
                 if step.func == self._visit and len(step.args[0]) <= _MAX_STALE:
                     raise
@@ -114,14 +119,14 @@ class Explorer:
             return
         if timed := frozenset(probe.behaviour for probe in probes.values() if probe.reads_clock):
             for pause in self._pauses:
-                self._add(timed, _LATER * stale, self._visit, (*prefix, pause), stale + 1)
+                self._add(timed, 1 + _LATER * stale, self._visit, (*prefix, pause), stale + 1)
         for number, probe in probes.items() if not stale else ():
             if probe.changes_state or probe.may_change_hidden_state:
                 distinct = self._number_distinct_calls(number)
                 # the object fills up with or without a key that clients use
                 for style, series in enumerate(((number, *distinct), (number,) * MAX_REPEATS, distinct)):
                     if len(series) > 1 and self._kinds[kind := (probe.behaviour, style)] < _MAX_SERIES:
-                        self._add(kind, 1 + style, self._repeat, prefix, series, _REACHES[0])
+                        self._add(kind, style, self._repeat, prefix, series, _REACHES[0])
 
     def _number_distinct_calls(self, number: int) -> Prefix:
         if (name := self._prober.calls[number][0]) not in self._distinct:
@@ -149,12 +154,22 @@ class Explorer:
         kind = prober.calls[series[0]][0], reach
         for threshold in dict.fromkeys(thresholds):
             for stop in (threshold, threshold - 1):  # from the second state, two calls cross it together
-                self._add(kind, 0, self._visit, prefix + series[:stop], 1, bool(once.fingerprint.hidden))
+                self._add(
+                    kind, -_LATER, self._visit, prefix + series[:stop], 1, bool(once.fingerprint.hidden)
+                )
         if not thresholds:
             self._add(kind, _LATER, self._visit, prefix + calls[:3], _MAX_STALE)
         further = self._find_reach(prefix, reach) if len(calls) == reach and len(thresholds) < 2 else None
         if further and call_seconds * further < _MAX_UNTRACED_SECONDS:
-            self._add((kind, further), _LATER, self._repeat, prefix, series, further, call_seconds)
+            self._add(
+                (kind, further),
+                0 if series[0] != series[1] else _LATER,
+                self._repeat,
+                prefix,
+                series,
+                further,
+                call_seconds,
+            )
 
     def _find_own_thresholds(self, prefix: Prefix, series: Prefix) -> tuple[Prefix, list[int]]:
         """Return the calls of a series that end, and the positions of those that take a new path."""

@@ -13,7 +13,7 @@ from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from functools import cache, lru_cache
+from functools import cache, lru_cache, reduce
 from itertools import accumulate
 from types import FrameType
 from typing import Final, NamedTuple
@@ -28,7 +28,7 @@ _REFLECTIVE_NAMES: Final = frozenset(
     hasattr setattr vars
     """.split()  # noqa: SIM905 - one word a line would be long
 )
-"""With these, code can reach an attribute without naming it."""
+"""With one of these and `self`, a line can reach an attribute without naming it."""
 _MUTATING: Final = ("CALL", "STORE", "DELETE", "BINARY", "FOR_ITER")
 """The kinds of instruction that may change their operands."""
 _MAX_POINTS: Final = 1_000
@@ -68,6 +68,8 @@ class Point(NamedTuple):
     """A place in a call at which client 2 could run."""
 
     preemption: Preemption
+    place: Hashable
+    """The latest instruction."""
     before: Accesses
     after: Accesses
     latest: Accesses
@@ -118,7 +120,7 @@ def may_come_between(point: Point, second: Accesses, third: Accesses) -> bool:
 
 @dataclass
 class _Segment:
-    """What a call does between two points."""
+    """What a call does up to a point or a change of locks."""
 
     used: set[str] = field(default_factory=set)
     written: set[str] = field(default_factory=set)
@@ -141,8 +143,8 @@ class ProbeChoices(PairChoices):
         self._start: Fingerprint | None = None
         self._held: frozenset[Lock] = frozenset()
         self._segments = [_Segment()]
-        self._ends: list[tuple[Preemption, frozenset[Lock]]] = []
-        """The point at the end of each segment, with the locks that the call holds there."""
+        self._ends: list[tuple[int, Preemption, frozenset[Lock]]] = []
+        """For each point, the index of the segment that it ends, and the locks that the call holds there."""
         self._is_alone = True
 
     def choose(self, options: int, actors: Sequence[str]) -> int:
@@ -152,9 +154,8 @@ class ProbeChoices(PairChoices):
             self._is_alone &= len(self._ends) < _MAX_POINTS
             if SECOND_CLIENT in actors and len(self._ends) < _MAX_POINTS:
                 start = self._note_locks()
-                self._ends.append(
-                    (Preemption(self._point, actors.index(SECOND_CLIENT)), self._held - start.held)
-                )
+                preemption = Preemption(self._point, actors.index(SECOND_CLIENT))
+                self._ends.append((len(self._segments) - 1, preemption, self._held - start.held))
                 self._segments.append(_Segment())
         return option
 
@@ -177,6 +178,7 @@ class ProbeChoices(PairChoices):
             self._segments[-1].locks += sorted((held - self._held) | (self._start.held & self._held - held))
             self._segments[-1].has_released |= not held >= self._held
             self._held = held
+            self._segments.append(_Segment(place=self._segments[-1].place))
         return self._start
 
     def build_footprint(self, start: Fingerprint, member: str, *, are_tasks: bool) -> Footprint:
@@ -193,17 +195,19 @@ class ProbeChoices(PairChoices):
             entries |= {lock: accesses for lock in segment.locks if lock not in entries}
         # the locks of tasks are fair, so a waiter gets in between two critical sections
         hands_over = are_tasks and sum(len(segment.locks) for segment in segments) > 1
-        points, rounds = [], Counter[Hashable]()
-        for number, (preemption, locks) in enumerate(self._ends):
-            segment = segments[number]
-            rounds[segment.place] += 1
-            latest = before[number] if segment.has_released else steps[number]
+        points, rounds, previous = [], Counter[Hashable](), 0
+        for number, preemption, locks in self._ends:
+            recent, previous = slice(previous, number + 1), number + 1
+            has_released = any(segment.has_released for segment in segments[recent])
+            latest = before[number] if has_released else reduce(Accesses.join, steps[recent])
+            rounds[place := segments[number].place] += 1
             points.append(
                 Point(
                     preemption,
+                    place,
                     before[number],
                     after[number + 1],
-                    latest if rounds[segment.place] <= _MAX_ROUNDS else Accesses(),
+                    latest if rounds[place] <= _MAX_ROUNDS else Accesses(),
                     frozenset() if hands_over else locks,
                 )
             )
@@ -224,7 +228,7 @@ def _resolve_names(
     @cache
     def expand(names: frozenset[str]) -> frozenset[str]:
         reached = set(names)
-        if not reached.isdisjoint(_REFLECTIVE_NAMES):
+        if "self" in reached and not reached.isdisjoint(_REFLECTIVE_NAMES):
             reached |= final.parts.keys()
         while more := {target for name, target in aliases if name in reached} - reached:
             reached |= more
@@ -261,15 +265,17 @@ def _find_operands(points: SchedulingPoints) -> dict[int, _Segment]:
             by_variable[variables[0]] |= names
         elif kind.startswith("LOAD_FAST"):
             chain.append(set().union(*(by_variable[one] for one in variables)))
-            names |= chain[-1]
+            names |= chain[-1] | {"self"}.intersection(variables)
         elif (previous, kind) == ("COPY", "LOAD_ATTR") or (kind == "STORE_ATTR" and variables[0] in counters):
             counters ^= {variables[0]}  # the two ends of `self.hits += 1`
             operands[offset] = _Segment(set(), {variables[0]})
         elif name := points.names.get(offset):
             names.add(name)
             chain.append({name})
-            is_shared_write = offset in points.writes and points.code.co_name != "__init__"
-            operands[offset] = _Segment({name}, {name} if is_shared_write else set())
+            is_new = points.code.co_name == "__init__" or (
+                kind == "STORE_DEREF" and name in points.code.co_cellvars
+            )
+            operands[offset] = _Segment({name}, {name} if offset in points.writes and not is_new else set())
         elif offset in points.unconditional or offset in points.truth_tests:
             used = {OWN, *names}
             segment = operands[offset] = _Segment(used, passed=used if kind.startswith(_MUTATING) else set())

@@ -6,7 +6,7 @@ A *probe* runs one call alone, after a prefix of calls. Calls are identified by 
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -75,6 +75,8 @@ class Prober:
         self.calls, self.client_calls, self.max_calls = list(calls), range(len(calls)), max_calls
         self.accesses: defaultdict[int, Accesses] = defaultdict(Accesses)
         """By the number of a call, its inputs, locks and changes in all states."""
+        self.frequencies: Counter[Hashable] = Counter()
+        """By the place of a point, the number of behaviours that pass it."""
         self._subject, self._checker = subject, checker
         self._behaviours: dict[Hashable, int] = {}
         self._instructions: defaultdict[str, set[Hashable]] = defaultdict(set)
@@ -170,6 +172,8 @@ class Prober:
         changed = frozenset(final.list_differences(start) | (final.held ^ start.held))
         instructions = frozenset().union(*(one.instructions for one in calls if one.index == last.index))
         behaviour = call[0], instructions, changed, _classify_outcome(last)
+        if behaviour not in self._behaviours:
+            self.frequencies.update({point.place for point in footprint.points})
         probe = Probe(
             footprint,
             self._behaviours.setdefault(behaviour, len(self._behaviours)),
