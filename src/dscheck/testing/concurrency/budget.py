@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from math import inf
 from time import process_time
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow, DscheckError
 
@@ -30,8 +30,17 @@ _CLEANUP_SECONDS: Final = 2.0
 _RUN_SHARE: Final = 1 / 3
 """The part of a test's limit that one run may take."""
 _SLOW_RUN_SECONDS: Final = 0.02
-_SHOWN_SHARE: Final = 0.1
-"""A report names the places that took at least this part of the time."""
+_SHOWN_PLACES: Final = 3
+
+
+class Place(NamedTuple):
+    """Where a run is at work: the method that was called, and the innermost line, if any."""
+
+    function: str
+    line: str
+
+    def __str__(self) -> str:
+        return f"{self.function} at {self.line}" if self.line else self.function
 
 
 class OutOfTime(ControlFlow):
@@ -41,7 +50,7 @@ class OutOfTime(ControlFlow):
 class RunTooLong(DscheckError):  # noqa: N818 - it names a finding
     """One run has taken so long that the test cannot go on. That is no evidence of a violation."""
 
-    def __init__(self, place: str, seconds: float, *, has_waited: bool = False) -> None:
+    def __init__(self, place: Place, seconds: float, *, has_waited: bool = False) -> None:
         super().__init__(
             f"no verdict: one run waited for {seconds:.1f} s in {place} for something that dscheck cannot "
             "schedule: a socket, a process, a database, or a thread or a lock created before the test. "
@@ -68,7 +77,7 @@ class Work:
         self.limit = inf
         """No run begins after this many real seconds."""
         self._runs, self._cpu_start, self._waited = 0, process_time(), 0.0
-        self._places: defaultdict[str, float] = defaultdict(float)
+        self._places: defaultdict[Place, float] = defaultdict(float)
 
     @property
     def run_limit(self) -> float:
@@ -106,7 +115,7 @@ class Work:
         """Count the generation of one program by Hypothesis."""
         self.seconds += _PROGRAM_SECONDS
 
-    def add_sample(self, place: str, cpu: float, waited: float) -> None:
+    def add_sample(self, place: Place, cpu: float, waited: float) -> None:
         """Note that some code has computed and waited for these real seconds."""
         self._places[place] += cpu + waited
         self._waited += waited
@@ -132,11 +141,14 @@ class Work:
             raise OutOfTime
 
     def describe_places(self) -> str:
-        """Return where the real time went."""
-        places = sorted(self._places.copy().items(), key=lambda item: -item[1])
-        total = sum(seconds for _, seconds in places)
-        shown = places[:1] + [item for item in places[1:] if item[1] >= total * _SHOWN_SHARE]
-        shares = (f"{seconds / total:.0%} in {place}" for place, seconds in shown if seconds)
+        """Return the functions in which the real time went, each with the line that took the most."""
+        functions: dict[str, tuple[Place, float]] = {}
+        for place, seconds in sorted(self._places.copy().items(), key=lambda item: -item[1]):
+            hottest, total = functions.get(place.function, (place, 0.0))
+            functions[place.function] = hottest, total + seconds
+        ranked = sorted(functions.values(), key=lambda item: -item[1])
+        total = sum(seconds for _, seconds in ranked)
+        shares = (f"{seconds / total:.0%} in {place}" for place, seconds in ranked[:_SHOWN_PLACES] if seconds)
         return ", ".join(shares) or "too little to measure"
 
     def _measure_real_time(self) -> float:

@@ -10,6 +10,7 @@ from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.user_frames import library_folders
+from dscheck.testing.concurrency.budget import Place
 from dscheck.testing.concurrency.objects.introspection import TEST_TOOLS
 from dscheck.testing.concurrency.objects.module_state import ModuleState
 
@@ -81,7 +82,7 @@ def is_library_file(file: str) -> bool:
     return file.startswith(_LIBRARY_PREFIXES)
 
 
-def describe_place(innermost: FrameType | None) -> str:
+def find_place(innermost: FrameType | None) -> Place:
     """Return the outermost function under test in a run's stack, and the innermost line."""
     frames, frame = [], innermost
     while frame is not None and frame.f_globals.get("__name__") != _RUN_MODULE:
@@ -91,8 +92,8 @@ def describe_place(innermost: FrameType | None) -> str:
     if not frames and innermost and _get_package(innermost) != "dscheck" and is_interruptible(innermost):
         frames = [innermost]  # the standard library
     if not frames:
-        return "dscheck"
-    return f"{frames[-1].f_code.co_qualname} at {frames[0].f_code.co_filename}:{frames[0].f_lineno}"
+        return Place("dscheck", "")
+    return Place(frames[-1].f_code.co_qualname, f"{frames[0].f_code.co_filename}:{frames[0].f_lineno}")
 
 
 def is_interruptible(innermost: FrameType | None) -> bool:

@@ -8,6 +8,7 @@ import os
 import queue
 import sys
 from _thread import allocate_lock
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import Context, ContextVar
@@ -31,7 +32,7 @@ from dscheck.testing.concurrency.scheduling.scheduling_points import (
     ATOMIC_FUNCTIONS,
     ExecutedLine,
     TraceScope,
-    describe_place,
+    find_place,
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import VirtualClock
 
@@ -91,6 +92,8 @@ _UNWIND_SECONDS: Final = 1.0
 """The real time for which the test waits for a thread of a run that is over."""
 _MAX_ABANDONMENTS: Final = 10
 """A thread that catches `Abandoned` this often is in a loop with a bare `except`."""
+_LINES_PER_CALL: Final = 8
+"""In a long call, entering a function costs as much as this many lines."""
 _SPIN_SECONDS: Final = 0.001
 """A round of a spin loop counts as a sleep of this length."""
 _TIME_SLICE_STEPS: Final = 1_000
@@ -142,6 +145,8 @@ class ScheduledThread:
         self.recent_steps = 0
         """The number of its scheduling points since a call began or ended."""
         self.long_call: LongCall | None = None
+        self._repeated_lines: defaultdict[int, dict[int, LongCall]] = defaultdict(dict)
+        """By the id of a function's code and a line's offset, the call in which it has no more points."""
         self._abandonments = 0
         self.current_line: ExecutedLine | None = None
         """Set only while lines are being logged."""
@@ -223,7 +228,7 @@ class ScheduledThread:
         steps, reads, writes = points.unconditional, points.reads, points.writes
         written, lines = scheduler.scope.written_names, scheduler.lines
         on_instruction = scheduler.choices.on_instruction
-        repeated: dict[int, LongCall] = {}  # by a line's offset, the call in which it has no more points
+        repeated = self._repeated_lines[id(code)]
         if sys.version_info >= (3, 12):  # opcode events start only with the function's next call
             written.add(points.location)
         if (
@@ -268,7 +273,10 @@ class ScheduledThread:
             return trace_step
 
         frame.f_trace = trace_step  # since Python 3.13, opcode events start only in a frame that has one
-        frame.f_trace_opcodes, frame.f_trace_lines = True, lines is not None or self.long_call is not None
+        is_long = self.long_call is not None
+        frame.f_trace_opcodes, frame.f_trace_lines = not is_long, is_long or lines is not None
+        if is_long:
+            scheduler.counted_lines += _LINES_PER_CALL
         return trace_step
 
     def _begin_long_call(self, frame: FrameType) -> None:
@@ -427,7 +435,7 @@ class ThreadScheduler:
     def _require_time(self, thread: ScheduledThread) -> None:
         """Stop a run that is too long, and a thread that goes on although its run is over."""
         if (seconds := convert_steps(self.steps, self.counted_lines)) > self._limit:
-            self.fail(RunTooLong(describe_place(sys._getframe()), seconds))
+            self.fail(RunTooLong(find_place(sys._getframe()), seconds))
         if self.is_over and (self._consecutive_steps > _TIME_SLICE_STEPS or not thread.is_preemptible):
             thread.abandon()
 

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Final
 
 from dscheck.testing.concurrency.budget import RunTooLong, Work
-from dscheck.testing.concurrency.scheduling.scheduling_points import describe_place, is_interruptible
+from dscheck.testing.concurrency.scheduling.scheduling_points import find_place, is_interruptible
 from dscheck.testing.concurrency.scheduling.threads import Abandoned, ScheduledThread, ThreadScheduler
 
 _INTERVAL_SECONDS: Final = 0.05
@@ -75,7 +75,7 @@ class _Watchdog:
             self._scheduler, self._seconds, self._waited = scheduler, 0.0, 0.0
         thread = scheduler.current.ident
         frame = sys._current_frames().get(thread)
-        place = describe_place(frame)
+        place = find_place(frame)
         is_waiting = cpu < wall * _IDLE_SHARE and is_interruptible(frame)
         waited = min(wall, 2 * _INTERVAL_SECONDS) if is_waiting else 0.0  # the process may have been stopped
         self._work.add_sample(place, cpu, waited)
