@@ -26,7 +26,9 @@ _CASE_SECONDS: Final = 15e-6
 _PROGRAM_SECONDS: Final = 10e-3
 _STARTUP_SECONDS: Final = 5.0
 """The real time that is allowed for imports and for the first use of Hypothesis."""
-_CLEANUP_SECONDS: Final = 2.0
+_CLEANUP_SECONDS: Final = 3.0
+_OVERRUN_SHARE: Final = 2 / 3
+"""A test already ends at this part of its limit, if the count of work has passed that too."""
 _RUN_SHARE: Final = 1 / 3
 """The part of a test's limit that one run may take."""
 _SLOW_RUN_SECONDS: Final = 0.02
@@ -126,7 +128,7 @@ class Work:
 
     def extend_limit(self) -> None:
         """Allow a little more time, for the runs that follow the search."""
-        self.limit += _CLEANUP_SECONDS
+        self.limit = max(self.limit, self._measure_real_time() / _OVERRUN_SHARE + _CLEANUP_SECONDS)
 
     def measure(self) -> float:
         """Return the nominal seconds so far, plus the real ones beyond twice as many and the start-up."""
@@ -136,7 +138,8 @@ class Work:
 
     def require_time(self) -> None:
         """Raise OutOfTime if the test has reached its limit."""
-        if self._measure_real_time() > self.limit:
+        real = self._measure_real_time()
+        if real > self.limit or min(real, self.seconds) > self.limit * _OVERRUN_SHARE:
             self.was_timed_out = True
             raise OutOfTime
 
@@ -148,7 +151,8 @@ class Work:
             functions[place.function] = hottest, total + seconds
         ranked = sorted(functions.values(), key=lambda item: -item[1])
         total = sum(seconds for _, seconds in ranked)
-        shares = (f"{seconds / total:.0%} in {place}" for place, seconds in ranked[:_SHOWN_PLACES] if seconds)
+        shown = (item for item in ranked[:_SHOWN_PLACES] if item[1] > total / 100)
+        shares = (f"{seconds / total:.0%} in {place}" for place, seconds in shown)
         return ", ".join(shares) or "too little to measure"
 
     def _measure_real_time(self) -> float:

@@ -102,7 +102,7 @@ class ProgramChecker:
         self.inexact_statistics: set[str] = set()
         """The attributes in which an update was lost, but which are named like statistics."""
         self.failure: ProgramFailed | None = None
-        """The first failure, for the case that the time runs out before it is reported."""
+        """The latest failure, for the case that the time runs out before it is reported."""
         self.advice = ""
         """A remark for the reports of failures."""
         self._name, self._subject, self._level = name, subject, level
@@ -248,7 +248,7 @@ class ProgramChecker:
         self._fail(ProgramFailed(report, confirmed, interleaving))
 
     def _fail(self, failure: ProgramFailed) -> NoReturn:
-        self.failure = self.failure or failure
+        self.failure = failure
         raise failure
 
     @contextmanager
