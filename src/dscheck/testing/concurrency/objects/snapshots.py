@@ -313,5 +313,9 @@ def _match_members(left: frozenset[Any], right: frozenset[Any], renaming: _Renam
     return (
         right == frozenset().union(*partners.values())
         and all(count <= len(group) for group, count in Counter(partners.values()).items())
-        and all(_unify(member, *group, renaming) for member, group in partners.items() if len(group) == 1)
+        and all(
+            _unify(member, next(iter(group)), renaming)
+            for member, group in partners.items()
+            if len(group) == 1
+        )
     )

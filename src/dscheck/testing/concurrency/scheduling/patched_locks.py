@@ -85,7 +85,7 @@ class PatchedRLock(PatchedLock):
 class PatchedSemLock(PatchedLock):
     """A replacement for the semaphore inside the locks, conditions and events of `multiprocessing`."""
 
-    def acquire(self, block: bool = True, timeout: float | None = None) -> bool:  # type: ignore[override]
+    def acquire(self, block: bool = True, timeout: float | None = None) -> bool:
         """Acquire the semaphore, and return whether that succeeded."""
         if get_ident() not in ScheduledThread.running:
             return self._lock.acquire(block, timeout)  # type: ignore[no-any-return]
