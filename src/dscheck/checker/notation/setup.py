@@ -7,6 +7,7 @@ choices. Every run must create the same nodes, and its assignments are one initi
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from itertools import compress
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
@@ -65,21 +66,18 @@ class _Changes:
     def __init__(self, layout: Layout) -> None:
         self._layout = layout
         self._numbers: dict[Hashable, int] = {}
-        self._last: dict[Place, tuple[Any, int]] = {}
+        self._last_values: dict[Place, Any] = {}
+        self._last_numbers: dict[Place, int] = {}
         """The latest value and number at each place. Consecutive runs mostly assign the same objects."""
 
     def select(self, written: dict[Place, Any]) -> tuple[dict[Place, Any], tuple[int, ...]]:
         """Return the values that differ from the declared ones, and their sorted numbers."""
-        changed, numbers = {}, []
+        last_values, last_numbers = self._last_values, self._last_numbers
         for place, value in written.items():
-            last_value, number = self._last.get(place, (None, None))
-            if number is None or value is not last_value:
-                number = self._number(place, values.key(value))
-                self._last[place] = value, number
-            if number:
-                changed[place] = value
-                numbers.append(number)
-        return changed, tuple(sorted(numbers))
+            if last_values.get(place, self) is not value:
+                last_values[place], last_numbers[place] = value, self._number(place, values.key(value))
+        numbers = list(map(last_numbers.__getitem__, written))
+        return dict(compress(written.items(), numbers)), tuple(sorted(filter(None, numbers)))
 
     def _number(self, place: Place, key: Hashable) -> int:
         if (place, key) not in self._numbers:
@@ -122,7 +120,7 @@ class SetupRun(Run):
         self._model = model
         self._created = created  # shared by all runs, so that they reuse the same node objects
         self._position = 0
-        self._script = script
+        self._script = iter(script)
         self._picks: list[int] = []
         self._option_counts: list[int] = []
         self.written: dict[Place, Any] = {}
@@ -225,9 +223,7 @@ class SetupRun(Run):
     def choose(self, options: Sequence[Any]) -> Any:
         if not options:
             raise Disabled
-        position = len(self._picks)
-        picked = self._script[position] if position < len(self._script) else 0
-        self._picks.append(picked)
+        self._picks.append(picked := next(self._script, 0))
         self._option_counts.append(len(options))
         return options[picked]
 

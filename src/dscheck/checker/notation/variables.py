@@ -125,7 +125,7 @@ class Variable:
         """Assign the variable, or its table entry `key`."""
         place = owner.layout.place(owner, self.name, key)
         run = require_run(place)
-        if not run.is_value(place, value):
+        if type(value) not in (bool, int, str) and not run.is_value(place, value):
             value = store(value, place)
         if run.has_copies:
             value = restore_nodes(value, place)

@@ -122,11 +122,13 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     writes: dict[tuple[Place, int], tuple[int, int]] = {}  # by the id of a value; most occur in many states
     for start in encoding.layout.starts:
         state = encoding.default.copy()
-        # This order numbers the values, and checkpoints depend on their numbers.
-        for place, value in (encoding.declared_values | start.values).items():
-            if (write := writes.get((place, id(value)))) is None:
-                write = writes[place, id(value)] = slots[place].number, slots[place].number_of(value)
-            slot, number = write
+        assigned = list(zip(start.values, map(id, start.values.values()), strict=True))
+        if not all(map(writes.__contains__, assigned)):
+            # This order numbers the values, and checkpoints depend on their numbers.
+            for place, value in (encoding.declared_values | start.values).items():
+                if (place, id(value)) not in writes:
+                    writes[place, id(value)] = slots[place].number, slots[place].number_of(value)
+        for slot, number in map(writes.__getitem__, assigned):
             state[slot] = number
         if start.sent:
             run = TrackedRun(encoding, observe_state(state))
