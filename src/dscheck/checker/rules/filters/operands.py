@@ -55,7 +55,7 @@ def list_fields(cls: Any) -> tuple[str, ...] | None:
     """Return the fields of a plain record class, () for nodes and enums, and None for any other class."""
     if type(cls) not in (type, ABCMeta, EnumType):
         return None
-    own = [base for base in cls.__mro__ if base is not Node and base.__module__ not in ("builtins", "enum")]
+    own = [base for base in cls.__mro__ if base.__module__ not in ("builtins", "enum", "dscheck._engine")]
     if any(
         _HOOK.fullmatch(name) and not _is_generated(hook) for base in own for name, hook in vars(base).items()
     ):
