@@ -27,6 +27,10 @@ _RUN_COST: Final = 8
 _VIEW_COST: Final = 150
 """The cost of a new view of a list."""
 _FIRST_ALLOWANCE: Final = 6_000
+_HEAD_START_PER_STATE: Final = 4
+_MAX_HEAD_START: Final = 24_000
+"""Until its first direct run, a method may spend this much more. One whose footprints are rarely reused needs
+over twice as much for each state, and so loses little; one that needs less is usually complete soon."""
 _STATES_PER_UNIT: Final = 32
 """The allowance grows by 1 with this many states, for each of the first `_MAX_INSTANCES` instances."""
 _MAX_INSTANCES: Final = 8
@@ -134,6 +138,8 @@ class Policy:
         earned = evaluations // _STATES_PER_UNIT + _round_down(method.direct_runs) // _DIRECT_RUNS_PER_UNIT
         if 2 * method.direct_runs > states * len(method.trees):
             earned //= _SLOWDOWN
+        if not method.direct_runs:
+            earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
         return _FIRST_ALLOWANCE + earned
 
 
