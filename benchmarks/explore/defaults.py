@@ -95,6 +95,8 @@ def compare(job: Job, runs: int) -> Row:
             other, seconds = time_search(job, options, min(default, best))
         except (NotSymmetric, TimeoutError):
             continue
+        if other.request.omission is not None:  # `symmetry="on"` has left out a property
+            continue
         if (other.states, other.transitions) != (result.states, result.transitions):
             raise BenchmarkError(f"{job['model']} has other counts with {options}")
         if seconds < best:

@@ -21,13 +21,13 @@ SAMPLE_SIZE: Final = 8
 
 
 class SampledStates:
-    """Evenly spaced states of the complete levels of a search that has stopped."""
+    """The first state of a search that has stopped, and evenly spaced states of its complete levels."""
 
     def __init__(self, encoding: Encoding, search: Search, report: Report) -> None:
         self._encoding, self._search = encoding, search
         complete = sum(report.stored[:-1])
-        numbers = ((complete - 1) * part // SAMPLE_SIZE for part in range(SAMPLE_SIZE, 0, -1))
-        self._states = {number: search.state(number) for number in numbers if number > 0}
+        deepest_first = ((complete - 1) * part // SAMPLE_SIZE for part in range(SAMPLE_SIZE, 0, -1))
+        self._states = {number: search.state(number) for number in (0, *deepest_first) if complete}
 
     def find_without_image(self, first: Atom, second: Atom) -> int | None:
         """Return the number of a state that is unreachable when two atoms are swapped, if there is one."""

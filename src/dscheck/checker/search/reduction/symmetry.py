@@ -106,7 +106,7 @@ class SymmetryReduction:
                 self._refuse(obstacle or "no two nodes are symmetric in the initial states")
         elif request.symmetry == "auto" and not obstacle:
             # Most searches end before the threshold. But one that cannot pause must not end there in vain.
-            self._is_deferred = can_pause or bool(_guess_classes(system))
+            self._is_deferred = can_pause or bool(_guess_classes(system, _list_candidates(system.model)))
 
     @property
     def saved_form(self) -> dict[str, Any]:
@@ -178,23 +178,24 @@ class SymmetryReduction:
 
     def _choose_classes(self, system: System, search: Search, report: Report) -> Classes:
         """Return the classes that are worth an attempt, given the unreduced search so far."""
-        if not (classes := _guess_classes(system)):
-            return []
-        if costly := system.direct.policy.list_costly(report.states):
-            self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
+        if _count_permutations(classes := _list_candidates(system.model)) < MIN_PERMUTATIONS:
             return []
         from dscheck.checker.search.reduction.sampled_states import SampledStates
 
         sample = SampledStates(system.encoding, search, report)
-        remaining = [part for members in classes for part in self._split_by_sample(system, sample, members)]
-        return remaining if _count_permutations(remaining) >= MIN_PERMUTATIONS else []
+        classes = [part for members in classes for part in self._split_by_sample(system, sample, members)]
+        classes = _guess_classes(system, classes)  # it comes second, since it permutes every initial state
+        if classes and (costly := system.direct.policy.list_costly(report.states)):
+            self._refuse(f"it needs footprints, which do not pay for {', '.join(costly)}")
+            return []
+        return classes
 
     def _split_by_sample(self, system: System, sample: SampledStates, members: list[Atom]) -> Classes:
         """Split a class into the parts that the sample does not refute, and note one reason."""
         refuted: list[tuple[int, Atom, Atom]] = []
 
         def can_swap(first: Atom, second: Atom) -> bool:
-            if (number := sample.find_without_image(first, second)) is not None:
+            if number := sample.find_without_image(first, second):  # a different start needs no explanation
                 refuted.append((number, first, second))
             return number is None
 
@@ -202,9 +203,10 @@ class SymmetryReduction:
         if refuted:
             number, first, second = refuted[0]
             *before, (tree, _, _) = sample.trace_to_asymmetry(number, first, second)
-            step = system.instances[tree].label() if before else "an initial state"
-            swap = _describe_permutation([(first, second), (second, first)])
-            self._refused.append(f"{step} has no counterpart {swap}, {_describe_depth(len(before) - 1)}")
+            if before:
+                step, after = system.instances[tree].label(), _describe_depth(len(before) - 1)
+                swap = _describe_permutation([(first, second), (second, first)])
+                self._refused.append(f"{step} has no counterpart {swap}, {after}")
         return parts
 
     def _refine(self, system: System, search: Search, report: Report, tree: int) -> None:
@@ -236,7 +238,7 @@ class SymmetryReduction:
 
 
 def _describe_depth(steps: int) -> str:
-    return f"after {plural(steps, 'step')}" if steps > 0 else "at the start"
+    return f"after {plural(steps, 'step')}" if steps else "at the start"
 
 
 def _describe_permutation(moved: Sequence[tuple[Atom, Atom]]) -> str:
@@ -275,14 +277,16 @@ def list_unsupported(model: Model) -> Iterator[Declared]:
             yield declared
 
 
-def _guess_classes(system: System) -> Classes:
-    """Return the classes that the initial states suggest, if they have enough permutations."""
-    classes = _limit_classes(_find_initial_classes(system))
+def _guess_classes(system: System, candidates: Classes) -> Classes:
+    """Return the classes that the initial states leave, if they have enough permutations."""
+    if _count_permutations(candidates) < MIN_PERMUTATIONS:
+        return []
+    classes = _limit_classes(_find_initial_classes(system, candidates))
     return classes if _count_permutations(classes) >= MIN_PERMUTATIONS else []
 
 
-def _find_initial_classes(system: System) -> Classes:
-    """Return the nodes of one type, and strings of one domain, that are symmetric in the initial states."""
+def _find_initial_classes(system: System, candidates: Classes | None = None) -> Classes:
+    """Return the parts of the candidates, by default of all, that are symmetric in the initial states."""
     model = system.model
 
     @cache  # only a model with candidates needs them
@@ -292,6 +296,11 @@ def _find_initial_classes(system: System) -> Classes:
     def can_swap(*atoms: Atom) -> bool:
         return all(start.are_invariant_under_swap(*atoms) for start in list_starts())
 
+    return _split_classes(_list_candidates(model) if candidates is None else candidates, can_swap)
+
+
+def _list_candidates(model: Model) -> Classes:
+    """Return the first nodes of each type, and the first strings of each domain."""
     node_types = dict.fromkeys(type(node) for node in model.layout.nodes)
     candidates: Classes = [
         [node for node in model.layout.nodes if type(node) is node_type] for node_type in node_types
@@ -301,7 +310,7 @@ def _find_initial_classes(system: System) -> Classes:
         if {*map(type, values)} == {str} and used_names.isdisjoint(values):
             used_names.update(values)
             candidates.append(list(values))
-    return _split_classes([members[:_MAX_CANDIDATES] for members in candidates], can_swap)
+    return [members[:_MAX_CANDIDATES] for members in candidates]
 
 
 class _InitialStates:
