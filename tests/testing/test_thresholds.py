@@ -142,6 +142,12 @@ def test_setup_that_blocks_is_an_error():
         example([("release",)], [("release",)], setup=[("acquire",)] * 2)(test)()
 
 
+def test_specification_refuses_a_setup():
+    test = linearizable(Cache, spec="set")
+    with pytest.raises(DscheckError, match="must see every call"):
+        example([("put", "a")], [("put", "a")], setup=[("put", "b")])(test)()
+
+
 class Vault:
     def __init__(self):
         self._lock, self._count = threading.Lock(), 0

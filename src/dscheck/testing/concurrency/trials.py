@@ -244,6 +244,8 @@ class _TestRunner:
 
     def run(self, examples: Sequence[Program]) -> str:
         """Run the test, and return its account as text. Raises ProgramFailed with the smallest failure."""
+        if "spec" in self._options and any(map(get_setup, examples)):
+            raise DscheckError("spec= must see every call: move those of the @example's setup= to a client")
         for name in (call[0] for one in examples for calls in (*one, get_setup(one)) for call in calls):
             if name != PASS_TIME and not has_member(self._instance, name):
                 raise DscheckError(f"{self._name} has no {name}: the @example is out of date")

@@ -45,13 +45,13 @@ class Choices:
         self.schedule = schedule
         self.option_counts: list[int] = []
         """The number of options at each choice so far."""
-        self.instance: object = None
         self.operations: Sequence[CallRecord] = ()
         self._deviations = dict(schedule)
 
     def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
         """Receive the shared object, and the growing list of the run's calls, before the clients start."""
-        self.instance, self.operations = instance, operations
+        del instance
+        self.operations = operations
 
     def finish(self) -> None:
         """Note that all clients have ended."""

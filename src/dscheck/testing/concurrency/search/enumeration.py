@@ -253,10 +253,8 @@ class PairSearch:
         """Run the preemptions by timers, cancellations and the object's own threads and tasks."""
         for first, second in self._get_footprints(case):
             if not (first.is_alone and second.is_alone):
-                race, known = (
-                    Race(case, self._prober, self._checker),
-                    {one.preemption for one in first.points},
-                )
+                race = Race(case, self._prober, self._checker)
+                known = {point.preemption for point in first.points}
                 events = [one for one in race.run().alternatives if one not in known]
                 yield from self._take_turns(partial(self._examine, case, race), self._shuffle(events))
                 yield
@@ -321,11 +319,16 @@ class PairSearch:
     def _shrink(self, failed: CaseFailed, budget: Budget) -> CaseFailed:
         """Return a failure with fewer calls, or else this one."""
         try:
-            for case, rank in product(failed.case.list_smaller(self._prober), (Rank.LIKELY, Rank.POSSIBLE)):
+            smaller = (
+                one
+                for one in failed.case.list_smaller(self._prober)
+                if self._may_race(one.first[0], one.second[0])
+            )
+            for case, rank in product(smaller, (Rank.LIKELY, Rank.POSSIBLE)):
                 with suppress(SetupBlockedError, NondeterminismError):
                     for _ in self._preempt(case, self._select(case, rank)) if not budget.is_spent else ():
                         if budget.is_spent:
                             break
-        except CaseFailed as smaller:
-            return self._shrink(smaller, budget)
+        except CaseFailed as again:
+            return self._shrink(again, budget)
         return failed

@@ -172,7 +172,7 @@ class ProbeChoices(PairChoices):
     def _note_locks(self) -> Fingerprint:
         """Add the changes of locks to the current segment, and return the state before the call."""
         if self._start is None:
-            self._start = self._take(self.instance, self._locks)  # this also finds the locks
+            self._start = self._take(self._instance, self._locks)  # this also finds the locks
             self._held, self.clock.was_read = self._start.held, False
         if (held := self._locks.list_held()) != self._held:
             self._segments[-1].locks += sorted((held - self._held) | (self._start.held & self._held - held))

@@ -45,16 +45,19 @@ class PairChoices(GuidedChoices):
         """The preemptions that were possible."""
         self.final: Fingerprint | None = None
         self._position, self._preemption, self._observe = position, preemption, observe
+        self._instance: object = None
         self._locks = Locks()
         self._point = -1
         self._preempting: str | None = None
 
     def start(self, instance: object, operations: Sequence[CallRecord]) -> None:
         super().start(instance, operations)
+        self._instance = instance
         self.clock = ScheduledThread.running[get_ident()].scheduler.clock
 
     def finish(self) -> None:
-        self.final = self._observe(self.instance, self._locks) if self._observe else None
+        self.final = self._observe(self._instance, self._locks) if self._observe else None
+        self._instance = None  # many runs are kept, and an instance may have open files
 
     @property
     def has_begun(self) -> bool:
