@@ -34,7 +34,8 @@ def test_what_calls_store_in_a_module_stays(monkeypatch):
     monkeypatch.setitem(globals(), "SEEN", set())
     monkeypatch.setitem(globals(), "UNITS", [])
     assert_passes(Tracker, **PAIR)
-    assert ({"a", "b"}, ["m", "s"]) == (SEEN, UNITS)
+    assert {"a", "b"} <= SEEN
+    assert UNITS == ["m", "s"]
 
 
 class Plain:

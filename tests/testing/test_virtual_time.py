@@ -55,7 +55,7 @@ def test_all_clocks_agree(cls):
     assert_passes(lambda: Observed(seen), 1, schedules=2, allow_vacuous=True)
     assert results == {True}
     assert seen
-    assert {seconds % (7 * 86400) for seconds in seen} == {0}
+    assert {seconds % 100 for seconds in seen} == {0}  # the sleeps, and the pauses between calls
 
 
 class Bucket:

@@ -46,10 +46,10 @@ _Check = Callable[[Case], Stream]
 _Group = list[list[Case]]
 """The cases of two members, by their behaviours."""
 
-_EXPLORATION_SHARE: Final = 0.25
-"""The part of the budget that goes to finding states before they are raced."""
-_FAILURE_SHARE: Final = 0.25
-"""After the first failure, the part of the remaining budget that may go to finding others."""
+_MAX_EXPLORATION_SECONDS: Final = 3.5
+"""The work of finding states before they are raced."""
+_MAX_FAILURE_SECONDS: Final = 1.5
+"""After the first failure, the work of finding others."""
 _SHRINKING_SECONDS: Final = 1.0
 _RUNS_PER_TURN: Final = 3
 _MAIN_WEIGHT: Final = 10
@@ -89,12 +89,12 @@ class PairSearch:
     def run(self, budget: Budget, extended: Budget) -> Coverage:
         """Search until the budget is spent. A search that is too short for a verdict may use `extended`."""
         self._explorer.begin(extended)
-        self._streams.add(self._advance(budget.remaining * _EXPLORATION_SHARE), _MAIN_WEIGHT)
+        self._streams.add(self._advance(_take(budget, _MAX_EXPLORATION_SECONDS)), _MAIN_WEIGHT)
         has_failed = False
         while not self._streams.has_ended and not (extended if self._is_short else budget).is_spent:
             next(self._streams)
             if self.failures and not has_failed:
-                budget, has_failed = Budget(self._work, budget.remaining * _FAILURE_SHARE), True
+                budget, has_failed = Budget(self._work, _take(budget, _MAX_FAILURE_SECONDS)), True
         last_steps = self._cover_in_order()
         while not (self.failures or self._count_covered() or extended.is_spent) and self._uncovered:
             next(last_steps)
@@ -332,3 +332,8 @@ class PairSearch:
         except CaseFailed as again:
             return self._shrink(again, budget)
         return failed
+
+
+def _take(budget: Budget, seconds: float) -> float:
+    """Return these seconds, but at most a quarter of what remains of a budget."""
+    return min(seconds, budget.remaining / 4)

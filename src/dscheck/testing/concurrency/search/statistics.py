@@ -81,8 +81,8 @@ class CallStatistics:
 
     @property
     def is_short(self) -> bool:
-        """Whether the programs have run little more than one schedule each."""
-        return self.schedules < self.programs + _MIN_SCHEDULES
+        """Whether few calls have overlapped, and the programs have run little more than one schedule each."""
+        return max(self._overlaps, self.schedules - self.programs) < _MIN_SCHEDULES
 
     @property
     def always_raised(self) -> dict[str, BaseException]:
