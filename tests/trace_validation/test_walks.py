@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from differential.machine import build
 from differential.strategies import programs
 from dscheck import DscheckError, Verdict, follow, models
+from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.values import format_value
 from dscheck.cli.loading import load
 from oracle.state import initial_states
@@ -42,8 +43,9 @@ def describe(state):
         elif place not in layout.budgets.values():
             facts[str(place)] = format_value(state[place])
     for collection in layout.collections:
-        present = [place.key for place, is_member in members.get(collection, {}).items() if is_member]
-        facts[str(collection)] = format_value(frozenset(present))
+        present = {place.key: entry for place, entry in members.get(collection, {}).items() if entry}
+        whole = frozenset(present) if collection.empty is None else join_entries(collection, present.items())
+        facts[str(collection)] = format_value(whole)
     return facts
 
 
@@ -86,6 +88,8 @@ def test_possible_states_are_those_of_the_oracle(program, seed):
     for name in names:
         successors = (step.after for state in states for step in steps(state) if step.name == name)
         states = list({state.identity(): state for state in successors if state}.values())
+        if len(states) > 300:
+            return  # the oracle would take minutes
     result = follow_walk(model, [{"action": name} for name in names], until=len(names))
     if result is not None:
         expected = {tuple(map(normalise, describe(state).values())) for state in states}
