@@ -9,13 +9,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, MutableMapping
 from copy import deepcopy
+from traceback import walk_tb
 from types import FunctionType
 from typing import Any, Self
 
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
 from dscheck.checker.notation.frozen import find_builtin_class, get_factory, to_mutable
 from dscheck.checker.notation.held_objects import BorrowedContainer
-from dscheck.checker.notation.run import Collection, current_run, require_run
+from dscheck.checker.notation.run import Collection, Place, current_run, require_run
 from dscheck.checker.notation.values import NotAValue, format_value
 from dscheck.common.errors import ModelError
 
@@ -189,6 +190,15 @@ def _identify_factory(factory: Any) -> object:
         return factory
     code = factory.__code__
     return code.co_code, code.co_names, repr(code.co_consts), id(factory.__globals__)
+
+
+def find_missing_entry(error: KeyError) -> Place | None:
+    """Return the entry that a dict variable lacks, if one of its methods has raised this error."""
+    *_, (frame, _) = walk_tb(error.__traceback__)
+    tracked = frame.f_locals.get("self")
+    if type(tracked) is not TrackedDict or frame.f_locals.get("name") == "popitem":
+        return None
+    return tracked._entries.find_place(error.args[0])
 
 
 def open_buffer(collection: Collection) -> EntryBuffer:

@@ -13,13 +13,7 @@ from typing import Any, Final
 
 from dscheck.checker.notation.copies import restore_nodes
 from dscheck.checker.notation.frozen import FrozenMapping, freeze, thaw
-from dscheck.checker.notation.key_order import (
-    OTHER_ORDERS,
-    arrange,
-    note_use,
-    reordered_dicts,
-)
-from dscheck.checker.notation.key_order import describe_order_dependence as describe_order_dependence
+from dscheck.checker.notation.key_order import arrange, note_use
 from dscheck.checker.notation.run import ABSENT, Collection, Place, Run
 from dscheck.checker.notation.values import check_value, key
 
@@ -27,10 +21,6 @@ Entry = Any
 """The value of a key's place."""
 
 MISSING: Final = object()
-
-
-def reversed_dicts() -> Any:
-    return reordered_dicts(OTHER_ORDERS[0])
 
 
 def list_entries(frozen: FrozenMapping) -> dict[Any, Entry]:
@@ -139,7 +129,7 @@ class EntryBuffer:
         else:
             removed = [name for name in self._removed if name not in self._used]
         whole = self._whole if assigned is None else assigned
-        changes: dict[Place, Entry] = {self._find_place(name): ABSENT for name in removed}
+        changes: dict[Place, Entry] = {self.find_place(name): ABSENT for name in removed}
         for position, (name, value) in enumerate((self._used if whole is None else whole).items()):
             stored = self._stored.get(name)
             suffix: tuple[int, ...] = ()
@@ -148,7 +138,7 @@ class EntryBuffer:
             if stored and stored[0] is value and stored[1:] == suffix and not is_blind:
                 continue
             check_value(name := restore_nodes(name, self._collection), f"a key of {self._collection}")
-            place = self._find_place(name)
+            place = self.find_place(name)
             entry = (self._freeze(place, value), *suffix)
             if is_blind or not stored or key(entry) != key(stored):
                 changes[place] = entry
@@ -178,13 +168,13 @@ class EntryBuffer:
         """Return whether the state has a key, without observing its value."""
         if name in self._stored:
             return bool(self._stored[name])
-        return bool(self._run.view(self._find_place(name), "present", bool))
+        return bool(self._run.view(self.find_place(name), "present", bool))
 
     def _read(self, name: Hashable) -> Entry:
         if name not in self._stored:
-            self._stored[name] = self._run.read(self._find_place(name))
+            self._stored[name] = self._run.read(self.find_place(name))
         return self._stored[name]
 
-    def _find_place(self, name: Hashable) -> Place:
+    def find_place(self, name: Hashable) -> Place:
         place: Place = self._collection.owner.layout.member_place(self._collection, restore_nodes(name))
         return place

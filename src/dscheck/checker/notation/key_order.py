@@ -6,12 +6,14 @@ Two dicts with the same entries are one state, so a state does not have their or
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final, NamedTuple, TypeVar
 
-from dscheck.checker.notation.run import current_run
+from dscheck.checker.notation.run import Run, current_run
+from dscheck.common.formatting import join_with_and
 
 T = TypeVar("T")
 
@@ -28,6 +30,7 @@ class KeyOrder(NamedTuple):
 
 OTHER_ORDERS: Final = (KeyOrder(0, True), *(KeyOrder(n, flag) for n in (1, 2) for flag in (False, True)))
 """For up to three keys, these are all other orders."""
+_FIRST_SAMPLES: Final = 40
 _OWN_PACKAGES: Final = (__package__, "dscheck.checker.plain")
 _order: ContextVar[KeyOrder | None] = ContextVar("the order of the keys of dicts", default=None)
 
@@ -61,6 +64,30 @@ def arrange(items: list[T], name: str) -> list[T]:
     shift = order.shift % len(items)
     rotated = items[shift:] + items[:shift]
     return rotated[::-1] if order.is_reversed else rotated
+
+
+class OrderSampler:
+    """Selects the runs that an audit repeats with other orders."""
+
+    def __init__(self) -> None:
+        self.dicts: set[str] = set()
+        """The names of all dicts from which a run has got several keys in sorted order."""
+        self._counts: Counter[Hashable] = Counter()
+
+    def count_run(self, run: Run) -> bool:
+        """Count a run at each place in the model's code that got keys; return whether it is in the sample."""
+        self.dicts |= run.sorted_dicts
+        self._counts.update(run.order_sites)
+        return any(_is_sampled(self._counts[site]) for site in run.order_sites)
+
+    def describe_assumption(self) -> Iterator[str]:
+        if self.dicts:
+            yield f"the keys of {join_with_and(sorted(self.dicts))} are in sorted order"
+
+
+def _is_sampled(count: int) -> bool:
+    """Select the first runs, and then two for each doubling."""
+    return count <= _FIRST_SAMPLES or count // (count & -count) in (1, 3)
 
 
 def describe_order_dependence(method: str, dicts: Iterable[str]) -> str:

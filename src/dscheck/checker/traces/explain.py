@@ -26,6 +26,7 @@ from dscheck.checker.traces.finding import Bindings, Reason
 from dscheck.common.errors import ControlFlow
 
 MAX_LISTED_VALUES = 12
+_MAX_LISTED_ENTRIES = 8
 _VARIABLE_OR_STRING = re.compile(r"""(?<![\w.])\w+\b(?!=[^=])|"[^"]*"|'[^']*'""")
 
 
@@ -212,7 +213,12 @@ class _Explainer:
         values = dict(self._bound)
         for part in _find_operands(node):
             with suppress(Exception):  # a part that was not reached, as `x.y` in `x is not None and x.y`
-                values[self._format(part)] = format_value(self._evaluate(part))
+                text, value = self._format(part), self._evaluate(part)
+                if isinstance(value, dict):
+                    value = dict(value)
+                    if len(value) > _MAX_LISTED_ENTRIES and (key := _find_tested_key(node, part)):
+                        text, value = f"{text}.get({self._format(key)})", value.get(self._evaluate(key))
+                values[text] = format_value(value)
         pairs = tuple(values.items())
         yield Reason(self._format(node), pairs if len(pairs) <= MAX_LISTED_VALUES else ())
 
@@ -236,6 +242,17 @@ def _is_identity_test(node: ast.expr) -> bool:
         case ast.Compare(left=ast.Name(), ops=[ast.Is() | ast.IsNot()], comparators=[ast.Name()]):
             return True
     return False
+
+
+def _find_tested_key(node: ast.expr, container: ast.expr) -> ast.expr | None:
+    """Return `key` if an expression has `key in container` or `key not in container`."""
+    for part in ast.walk(node):
+        match part:
+            case ast.Compare(left=key, ops=[ast.In() | ast.NotIn()], comparators=[right]) if (
+                right is container
+            ):
+                return key
+    return None
 
 
 def _find_operands(node: ast.expr) -> Iterator[ast.expr]:

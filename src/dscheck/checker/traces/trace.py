@@ -19,9 +19,11 @@ class Change:
     variable: str
     before: str
     after: str
+    summary: str = field(default="", compare=False, repr=False)
+    """Its text, if that is known without parsing the values, as for a large dict. JSON does not keep it."""
 
     def __str__(self) -> str:
-        if changed := _format_changed_entries(self.variable, self.before, self.after):
+        if changed := self.summary or _format_changed_entries(self.variable, self.before, self.after):
             return changed
         if added := format_addition(self.before, self.after):
             return f"{self.variable} {added}"
@@ -117,7 +119,7 @@ class Step:
             "message": None if self.message is None else list(astuple(self.message)),
             "picks": list(self.picks),
             "chosen": list(self.chosen),
-            "changes": [list(astuple(change)) for change in self.changes],
+            "changes": [[change.variable, change.before, change.after] for change in self.changes],
             "sent": [list(astuple(message)) for message in self.sent],
             "gone": [list(astuple(message)) for message in self.removed],
             "operations": [list(astuple(event)) for event in self.operations],
@@ -259,6 +261,11 @@ def _format_changed_entries(variable: str, before: str, after: str) -> str | Non
     kept = [key for key in old if key in new]
     if kept != [key for key in new if key in old]:
         return None
+    return format_entry_changes(variable, old, new)
+
+
+def format_entry_changes(variable: str, old: Mapping[str, str], new: Mapping[str, str]) -> str:
+    """Format the differences between two dicts, whose keys and values are source text."""
     parts = [f"del {variable}[{key}]" for key in old if key not in new]
     for key, value in new.items():
         if key not in old:

@@ -100,7 +100,10 @@ def _format_progress(counters: Mapping[str, float]) -> str:
     if "events" not in counters:
         return format_search_progress(counters)
     parts = [f"{counters['events']:,.0f} events", f"{counters['steps']:,.0f} steps tried"]
-    return "  ".join([*parts, format_duration(counters["seconds"])])
+    parts.append(format_duration(counters["seconds"]))
+    if slowest := getattr(counters, "slowest", ""):
+        parts.insert(1, f"slow: {slowest}")  # a terminal cuts off the line's end
+    return "  ".join(parts)
 
 
 def render_junit(result: Validation) -> str:

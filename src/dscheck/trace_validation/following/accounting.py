@@ -146,6 +146,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"values taken from the log: {', '.join(trusted)}"
     if note := describe_former_revision(type(attempt.model)):
         yield note
+    yield from attempt.interpreter.context.order_audit.describe_assumption()
     if request.hidden:
         yield describe_hidden(attempt)
     if request.follows_time:
@@ -167,6 +168,7 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.omitted_entries.items():
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
+    yield from attempt.interpreter.context.order_audit.warnings.values()
     if reader.first_late_line:
         yield (
             f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that "

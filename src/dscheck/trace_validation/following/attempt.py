@@ -12,6 +12,8 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.key_order import KeyOrder, reordered_dicts
+from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
@@ -105,9 +107,8 @@ class Attempt:
             raise LimitReached("time")
         if self.request.progress and time.monotonic() - self._reported > _PROGRESS_SECONDS:
             self._reported = time.monotonic()
-            self.request.progress(
-                {"events": self._furthest, "steps": self._steps, "seconds": self._budget.elapsed()}
-            )
+            numbers = {"events": self._furthest, "steps": self._steps, "seconds": self._budget.elapsed()}
+            self.request.progress(Counters(numbers, self.interpreter.context.scans.describe_slowest()))
 
     @property
     def fits(self) -> bool:
@@ -210,6 +211,23 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
         if not probe.is_refuted or probe.furthest > attempt.furthest:
             return kind
     return ""
+
+
+def find_order_dependence(attempt: Attempt, budget: Budget) -> list[str]:
+    """Return warnings if a mismatch may come from the order of a dict's keys.
+
+    The audit has checked only some runs of each method. For the others, the search is repeated with the keys
+    in reverse, and must fail at the same event.
+    """
+    audit = attempt.interpreter.context.order_audit
+    if audit.warnings or not audit.unchecked:
+        return list(audit.warnings.values())
+    request = replace(attempt.request, keep_run=False, failures={}, last_event=attempt.furthest + 1)
+    with suppress(DscheckError), reordered_dicts(KeyOrder(shift=0, is_reversed=True)):
+        again = _search_with_copies(attempt.model, request, budget)
+        if again.stop or again.furthest == attempt.furthest:
+            return []
+    return [audit.describe_unchecked()]
 
 
 def _logs_show_any(attempt: Attempt, steps: list[str]) -> bool:

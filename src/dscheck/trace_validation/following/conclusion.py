@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.search.omissions import format_exceptions
 from dscheck.common.account import Account
@@ -24,9 +25,9 @@ from dscheck.trace_validation.following.decoding import (
 from dscheck.trace_validation.following.search import KEPT_MOVES, DeadEnd, Search, Snapshot
 from dscheck.trace_validation.result import Validation
 from dscheck.trace_validation.semantics.liberties import count_by_kind, describe_liberties
-from dscheck.trace_validation.semantics.matching import describe_record
+from dscheck.trace_validation.semantics.matching import abridge, describe_record, matches
 from dscheck.trace_validation.semantics.mismatch import Stage
-from dscheck.trace_validation.semantics.state import Location
+from dscheck.trace_validation.semantics.state import Cell, Location
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -94,6 +95,7 @@ class Conclusion:
             headline = f"{self._subject}: undecided, because {account.obstacle}"
         reasons = [f"more states may be possible there: {stop}"] if stop else []
         reasons += self._describe_other_violation()
+        reasons += self._attempt.interpreter.context.scans.advise()
         result = self._build(verdict, headline, reasons, search.goals[0], account)
         return result if until is None else replace(result, states=_format_distinct_states(search.goals))
 
@@ -108,7 +110,8 @@ class Conclusion:
         headline = f"{self._subject} {'are' if self._is_plural else 'is'} undecided"
         if event:
             headline += f" at {self._format_place(event.where, is_counted=not self._attempt.was_interrupted)}"
-        result = self._build(Verdict.UNDECIDED, headline, [*reasons, *advice], last, self._build_account())
+        reasons += [*advice, *self._attempt.interpreter.context.scans.advise()]
+        result = self._build(Verdict.UNDECIDED, headline, reasons, last, self._build_account())
         return self._locate(result, event.where, event.record) if event else result
 
     def describe_mismatch(self, dead_end: DeadEnd) -> Validation:
@@ -191,9 +194,15 @@ def _format_distinct_states(goals: Sequence[Snapshot]) -> tuple[dict[str, str], 
 
 def _describe_last_write(dead_end: DeadEnd) -> str:
     cells, path = dead_end.mismatch.cells, dead_end.snapshot.state.path
-    move = path.find_last_write(cells) if path else None
-    if move is None:
-        return f"no step has changed {join_with_and(sorted(map(str, cells))[:_MAX_ADVISED])} yet"
-    changed = min(str(cell) for cell in cells if cell in move.changed)
-    when = f"before {move.where}" if move.is_hidden else f"at {move.where}"
-    return f"{changed} was last changed {when}, by {get_label(move)}"
+    write = path.find_last_write(lambda cell: any(_names_cell(one, cell) for one in cells)) if path else None
+    if write is None:
+        return f"no step has changed {join_with_and(sorted(map(abridge, cells))[:_MAX_ADVISED])} yet"
+    when = f"before {write.where}" if write.is_hidden else f"at {write.where}"
+    return f"{abridge(write.cell)} was last changed {when}, by {get_label(write)}"
+
+
+def _names_cell(named: Cell, cell: Cell) -> bool:
+    """Return whether a cell of a mismatch is this cell. The key of an entry may be as the log writes it."""
+    if isinstance(named, Place) and isinstance(cell, Place) and named.within and named.within is cell.within:
+        return matches(cell.key, named.key) or matches(cell.key, format_value(named.key))
+    return named is cell

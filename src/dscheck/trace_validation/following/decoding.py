@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
+from collections import Counter, OrderedDict, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any
@@ -22,12 +22,12 @@ from dscheck.checker.traces.itf_values import (
     make_entry,
     name_arguments,
 )
-from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage
+from dscheck.checker.traces.trace import Change, Step, Trace, TraceMessage, format_entry_changes
 from dscheck.trace_validation.readings import Reading
 from dscheck.trace_validation.semantics.large_values import Entries, LongItems
 from dscheck.trace_validation.semantics.matching import abridge, describe
 from dscheck.trace_validation.semantics.network import Envelope, count_copies
-from dscheck.trace_validation.semantics.state import Cell, Cells, Move, decode
+from dscheck.trace_validation.semantics.state import Cell, Cells, Move, Write, decode
 from dscheck.trace_validation.semantics.steps import get_actor
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ def format_variables(variables: Cells) -> dict[str, str]:
     return {str(cell): renderer.format(cell, value) for cell, value in variables.items()}
 
 
-def get_label(move: Move) -> str:
+def get_label(move: Move | Write) -> str:
     return "values from the log" if move.step is None else move.step.label()
 
 
@@ -158,9 +158,26 @@ def build_trace(model: Model, snapshot: Snapshot, length: int | None) -> tuple[T
     return trace, tuple(lines)
 
 
+def _summarize_entries(move: Move, cell: Cell, after: Any) -> str:
+    """Format the changes of a move to a dict; empty for other variables, and if the order matters too."""
+    if type(after) is not Entries or isinstance(cell.empty, OrderedDict):
+        return ""
+    keys = sorted((place.key for place in move.entries if place.within is cell), key=order)
+    old, new = (
+        {format_value(key): format_value(entry[0]) for key in keys if (entry := entries.get(key))}
+        for entries in (move.old[cell], after)
+    )
+    return format_entry_changes(str(cell), old, new)
+
+
 def _build_step(move: Move, after: Cells, renderer: _Renderer) -> Step:
     changes = [
-        Change(str(cell), renderer.format(cell, move.old[cell]), renderer.format(cell, after[cell]))
+        Change(
+            str(cell),
+            renderer.format(cell, move.old[cell]),
+            renderer.format(cell, after[cell]),
+            _summarize_entries(move, cell, after[cell]),
+        )
         for cell in after
         if cell in move.changed
     ]

@@ -18,7 +18,12 @@ from dscheck.common.limits import Budget
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.following.accounting import describe_hidden
-from dscheck.trace_validation.following.attempt import Attempt, find_unlogged_cause, search_fully
+from dscheck.trace_validation.following.attempt import (
+    Attempt,
+    find_order_dependence,
+    find_unlogged_cause,
+    search_fully,
+)
 from dscheck.trace_validation.following.conclusion import Conclusion, describe_interruption
 from dscheck.trace_validation.inputs.events import Restart, locate_error
 from dscheck.trace_validation.inputs.logs import Source
@@ -146,6 +151,8 @@ def _conclude(attempt: Attempt, remarks: Account, budget: Budget) -> Validation:
         return conclusion.describe_undecided(
             f"the log shows no {noun}, and some could explain this line", [advice]
         )
+    if dependences := find_order_dependence(attempt, budget):
+        return conclusion.describe_undecided(dependences[0], dependences[1:])
     return conclusion.describe_mismatch(search.dead_end)
 
 

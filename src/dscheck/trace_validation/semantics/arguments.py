@@ -20,14 +20,13 @@ from dscheck.checker.notation.frozen import freeze
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.quantifiers import universe, unwrap
 from dscheck.trace_validation.readings import LogError
-from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, describe, matches
+from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, PARSE_ERRORS, describe, matches
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
 
 _MAX_CACHED: Final = 10_000
 _MAX_EXACT_FLOAT: Final = 2**53
-_PARSE_ERRORS: Final = (SyntaxError, ValueError, TypeError, RecursionError, MemoryError)
 
 
 class Parameter:
@@ -145,7 +144,7 @@ def _read_float(logged: Any) -> list[float]:
 
 def parse_label(label: str) -> list[str | None]:
     """Return each argument in a label as a trace prints it; None for one that is no plain value."""
-    with suppress(*_PARSE_ERRORS):
+    with suppress(*PARSE_ERRORS):
         if isinstance(call := ast.parse(label.strip(), mode="eval").body, ast.Call):
             return [ast.unparse(argument) if _is_plain(argument) else None for argument in call.args]
     return []
@@ -163,7 +162,7 @@ def _parse_printed(text: str) -> Any:
     """Return the value of a literal, with names as strings; or else the text."""
     try:
         return _evaluate(ast.parse(text, mode="eval").body)
-    except _PARSE_ERRORS:
+    except PARSE_ERRORS:
         return text
 
 

@@ -26,9 +26,11 @@ from dscheck.checker.rules.monitors.properties import (
 )
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import check_event_is_monitored
+from dscheck.trace_validation.semantics.dict_order import DictOrderAudit
 from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, Entries, LongItems, toggle_member
 from dscheck.trace_validation.semantics.matching import ATOMS, matches
 from dscheck.trace_validation.semantics.network import Network
+from dscheck.trace_validation.semantics.scans import Scans
 from dscheck.trace_validation.semantics.state import Base, Cell, Cells
 
 if TYPE_CHECKING:
@@ -47,6 +49,8 @@ class Context(NamedTuple):
     monitored: Sequence[MonitoredProperty]
     variable_cells: Sequence[Cell]
     """In the order in which traces list them."""
+    order_audit: DictOrderAudit
+    scans: Scans
 
     @classmethod
     def create(cls, model: Model, properties: Iterable[str]) -> Context:
@@ -67,7 +71,7 @@ class Context(NamedTuple):
         for collection in layout.collections:
             cells.setdefault(collection, frozenset() if collection.empty is None else Entries())
         cells |= {one.place: one.monitor.start for one in monitored}
-        return cls(model, Base(cells), Network(model), monitored, list(cells))
+        return cls(model, Base(cells), Network(model), monitored, list(cells), DictOrderAudit(), Scans())
 
 
 class NoSuchOption(Disabled):
@@ -87,6 +91,10 @@ class Execution(Run):
 
     skipped: int | None = 0
     """The number of messages that its receipt skipped on a FIFO channel; None if it repeated a delivery."""
+    method = ""
+    """The name of the step or property that runs."""
+    entries_read: set[Place | Collection] | None = None
+    """If not None, collects the entries of dicts that are read, and the dicts that are counted or listed."""
 
     @property
     def has_guessed(self) -> bool:
@@ -107,6 +115,7 @@ class Execution(Run):
         """The previous value of each cell that it has written."""
         self.reads: set[Cell] | None = None
         """If not None, collects the variables and message classes that are read."""
+        self.changed_entries: dict[Place, None] = {}
         self.picks: list[int] = []
         self.chosen: list[Any] = []
         self.choice_names: list[str] = []
@@ -129,6 +138,8 @@ class Execution(Run):
 
     def read(self, place: Place | Collection) -> Any:
         if type(place) is Place and place.within is not None:  # only a dict reads its members so
+            if self.entries_read is not None:
+                self.entries_read.add(place)
             return self.read(place.within).get(place.key)
         if self.reads is not None:
             self.reads.add(place)
@@ -141,7 +152,10 @@ class Execution(Run):
         if place.within is None:
             self.set(place, value)
         elif place.within.empty is not None:
-            self.set(place.within, self.get(place.within).replace(place.key, value))
+            entries = self.get(place.within)
+            if (old := entries.get(place.key)) != value or key(old) != key(value):
+                entries, self.changed_entries[place] = entries.replace(place.key, value), None
+            self.set(place.within, entries)  # even without a change, it conflicts with other writes
         else:
             members = self.get(place.within)
             if (place in members) != value:
@@ -165,9 +179,12 @@ class Execution(Run):
         self.write(self._context.model.layout.member_place(collection, element), member)
 
     def size(self, collection: Collection) -> int:
+        if self.entries_read is not None:
+            self.entries_read.add(collection)
         return len(self.read(collection))
 
     def members(self, collection: Collection) -> Iterator[Any]:
+        self._context.scans.count(self.method, collection, self.size(collection))
         if collection.empty is not None:
             return iter(sort_keys(name for name, _ in self.read(collection).items()))
         if collection.universe is None:
@@ -247,13 +264,26 @@ class Inspection(ReadOnly, Execution):
 
     def __init__(self, context: Context, delta: Cells, name: str, earlier: Cells | None = None) -> None:
         super().__init__(context, delta)
-        self.property, self._earlier = name, earlier
+        self.property = self.method = name
+        self._earlier = earlier
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
         if self._earlier is None:
             return super().evaluate_before(function)
-        with running(Inspection(self._context, self._earlier, self.property)):
-            return detach(function())
+        with running(earlier := Inspection(self._context, self._earlier, self.property)):
+            value = detach(function())
+        self.sorted_dicts |= earlier.sorted_dicts
+        self.order_sites |= earlier.order_sites
+        return value
+
+    def audit_order(self, function: Callable[[Inspection], object], *, is_decisive: bool) -> None:
+        """Test whether the property that has just run depends on the order of a dict's keys."""
+
+        def evaluate() -> object:
+            with running(run := Inspection(self._context, self.delta, self.property, self._earlier)):
+                return function(run)
+
+        self._context.order_audit.check(self.property, self, evaluate, is_decisive=is_decisive)
 
 
 def _get_call(function: Any) -> MethodCall:

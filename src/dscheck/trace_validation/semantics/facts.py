@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.variables import (
     DictVariable,
@@ -22,7 +23,15 @@ from dscheck.common.spelling import suggest
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.execution import Context, Execution, Inspection
 from dscheck.trace_validation.semantics.large_values import Entries, LongItems
-from dscheck.trace_validation.semantics.matching import MISSING, abridge, get_item, get_length, matches, quote
+from dscheck.trace_validation.semantics.matching import (
+    MISSING,
+    abridge,
+    get_item,
+    get_length,
+    list_keys,
+    matches,
+    quote,
+)
 from dscheck.trace_validation.semantics.state import Cell, Cells, decode
 
 if TYPE_CHECKING:
@@ -30,7 +39,6 @@ if TYPE_CHECKING:
 
 _PATH: Final = re.compile(r"(?:(?P<node>[^.\[\]]++)\.)?(?P<name>\w++)(?:\[(?P<key>.++)(?<=\]))?", re.DOTALL)
 _MAX_CACHED: Final = 10_000
-_MAX_DIGITS: Final = 100
 
 
 class Accessor(NamedTuple):
@@ -45,14 +53,15 @@ class Accessor(NamedTuple):
     read: Callable[[Cells], Any]
     read_stored: Callable[[Cells], Any] | None = None
     """For a whole list, set or dict: returns the cell's value, without the copy that decoding makes."""
+    key: str | None = None
+    """For a path such as `x[a][b]`: `a`."""
 
 
 def _read_item(whole: Accessor, logged: str, delta: Cells) -> Any:
     stored = whole.read_stored and whole.read_stored(delta)
-    if type(stored) is Entries:  # most keys are found without decoding the dict
-        is_number = logged.isascii() and logged.isdigit() and len(logged) < _MAX_DIGITS
-        if entry := stored.get(logged) or (is_number and stored.get(int(logged))):
-            return entry[0]
+    if type(stored) is Entries:  # decode only the entries that the path may mean
+        names = [name for text in {logged, logged.partition("][")[0]} for name in list_keys(stored, text)]
+        return get_item(join_entries(whole.cells[0], [(name, stored.get(name)) for name in names]), logged)
     return get_item(stored if type(stored) is LongItems else whole.read(delta), logged)
 
 
@@ -162,7 +171,8 @@ class Variables:
     def _access_item(self, whole: Accessor, logged: str) -> Accessor:
         text, owner, name = f"{whole.text}[{abridge(logged)}]", whole.owner, whole.name
         if not isinstance(getattr(type(owner), name, None), TableVariable):
-            return whole._replace(text=text, read=partial(_read_item, whole, logged), read_stored=None)
+            read = partial(_read_item, whole, logged)
+            return whole._replace(text=text, read=read, read_stored=None, key=logged.partition("][")[0])
         for table_key, cell in zip(self._layout.keys(owner, name), whole.cells, strict=True):
             if matches(table_key, logged):
                 return self._access_cell(text, owner, name, cell)
@@ -190,7 +200,14 @@ class Variables:
 
     def _evaluate(self, owner: Any, name: str, delta: Cells) -> Any:
         """Return the value of a Python property."""
-        with running(Inspection(self._context, delta, name)):
+
+        def read(_: Inspection) -> Any:
             value = getattr(owner, name)
             value = value.value if isinstance(value, Counter) else detach(value)
-        return frozenset(value) if type(value) is set else value
+            return frozenset(value) if type(value) is set else value
+
+        with running(run := Inspection(self._context, delta, name)):
+            value = read(run)
+        if run.sorted_dicts:
+            run.audit_order(read, is_decisive=False)
+        return value

@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from dscheck.checker.notation.dicts import find_missing_entry
 from dscheck.checker.notation.run import Disabled, running
 from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.readings import Facts, LogError, Reading
@@ -32,6 +34,7 @@ from dscheck.trace_validation.semantics.mismatch import (
     describe_reads,
     explain_disabled,
     explain_fact,
+    explain_missing_entry,
     explain_missing_message,
 )
 from dscheck.trace_validation.semantics.network import Envelope
@@ -61,6 +64,7 @@ if TYPE_CHECKING:
 
 _ANY_STEP: Final = Reading()
 """The reading of a hidden step, which constrains nothing."""
+_MAX_AUDITED_CHOICES: Final = 256
 
 
 class SavedStep(Reading):
@@ -209,7 +213,7 @@ class Interpreter:
                 owner, name = self.variables.find_variable(node, path)
                 setattr(owner, name, value)
                 self.assigned[name] = where
-        move = Move(None, where, False, run.old, changed=_list_changed(run))
+        move = Move(None, where, False, run.old, changed=_list_changed(run), entries=[*run.changed_entries])
         self._note_owners(run)
         return State(run.delta, Path(move, state.path), state.liberties)
 
@@ -323,6 +327,7 @@ class Interpreter:
             is_hidden = reading is _ANY_STEP
             copies = {cell: run.delta[cell] for cell in changed if type(cell) is Envelope}
             move = Move(step, where, is_hidden, run.old, run.picks, run.chosen, copies, run.recorded, changed)
+            move.entries = tuple(run.changed_entries)
             after = State(run.delta, Path(move, state.path), self._add_liberties(state, move, run))
             if not self._holds(after, owner, reading.after, Stage.AFTER, (state, step, run)):
                 continue
@@ -351,6 +356,7 @@ class Interpreter:
     def _execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
         """Yield a run of the step for each allowed combination of choices in which it is enabled."""
         untried: list[Iterator[tuple[int, ...]]] = [iter([()])]
+        is_audited = False
         while untried:
             if (picks := next(untried[-1], None)) is None:
                 untried.pop()
@@ -358,13 +364,31 @@ class Interpreter:
             self._poll()
             run = Execution(self.context, dict(state.delta), picks, choices)
             is_enabled = self._run(state, step, run)
+            if run.sorted_dicts and not is_audited:
+                is_audited, outcomes = True, partial(self._list_outcomes, state, step, choices)
+                is_decisive = self.mismatches is not None
+                self.context.order_audit.check(step.name, run, outcomes, is_decisive=is_decisive)
             untried += [_extend_picks(*alternatives) for alternatives in run.untried]
             if is_enabled and (not choices or self._has_chosen(state, step, run, choices)):
                 yield run
 
+    def _list_outcomes(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> set[int] | None:
+        """Return the fingerprints of a step's successors, without a report; None if there are too many."""
+        collectors = self.mismatches, self.touched
+        self.mismatches = self.touched = None
+        try:
+            runs = list(islice(self._execute(state, step, choices), _MAX_AUDITED_CHOICES))
+        finally:
+            self.mismatches, self.touched = collectors
+        if len(runs) == _MAX_AUDITED_CHOICES:
+            return None
+        return {self.context.base.fingerprint(run.delta) for run in runs}
+
     def _run(self, state: State, step: Instance, run: Execution) -> bool:
+        """Return whether a step is enabled. It is not if it needs an entry that a dict variable lacks."""
+        run.method = step.name
         if self.mismatches is not None or self.touched is not None:
-            run.reads = set()
+            run.reads, run.entries_read = set(), set()
         try:
             with running(run):
                 try:
@@ -373,6 +397,12 @@ class Interpreter:
                     if self.mismatches is not None:
                         self._reject(state, explain_disabled(step, run, disabled))
                     raise
+                except KeyError as error:
+                    if (entry := find_missing_entry(error)) is None:
+                        raise
+                    if self.mismatches is not None:
+                        self._reject(state, explain_missing_entry(step, run, entry, error))
+                    raise Disabled from None
         except Disabled:
             return False
         finally:
@@ -468,8 +498,8 @@ class Interpreter:
                     if cause:
                         shown, step, run = cause
                         when, details = f"after {step.label()}, ", describe_reads(step, run)
-                    text = explain_fact(accessor, actual, logged, when)
-                    self._reject(shown, Mismatch(stage, text, details, accessor.cells, matched=matched))
+                    text, cells = explain_fact(accessor, actual, logged, when)
+                    self._reject(shown, Mismatch(stage, text, details, cells, matched=matched))
                 return False
             if type(actual) is dict and isinstance(logged, Mapping) and len(logged) < len(actual):
                 self._note_partial_table(state, accessor, actual, logged)

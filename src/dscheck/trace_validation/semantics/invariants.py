@@ -20,6 +20,7 @@ from dscheck.checker.traces.evidence import format_arguments
 from dscheck.checker.traces.explain import explain
 from dscheck.checker.traces.finding import Finding
 from dscheck.trace_validation.semantics.execution import Context, Inspection
+from dscheck.trace_validation.semantics.mismatch import abridge_values
 from dscheck.trace_validation.semantics.network import Envelope
 from dscheck.trace_validation.semantics.state import is_variable
 
@@ -72,7 +73,8 @@ class Invariants:
             for index in indexes:
                 instance = self._of_states[index]
                 reads: set[Cell] = set()
-                run.property, run.reads = instance.name, reads
+                run.property = run.method = instance.name
+                run.reads = reads
                 holds = self._holds(instance, run)
                 for cell in reads:
                     self._readers[cell].add(index)
@@ -86,6 +88,8 @@ class Invariants:
         except Exception:
             self.failures[instance.name] = True
             raise
+        if run.sorted_dicts:
+            run.audit_order(lambda again: bool(instance.perform(cast(Any, again))), is_decisive=not holds)
         if not holds:
             self.failures.setdefault(instance.name, False)
         return holds
@@ -97,7 +101,7 @@ class Invariants:
         earlier = before if instance.kind == "every_step" else None
         with running(Inspection(self._context, after, instance.name, earlier)):
             reasons = explain(instance.source, self._context.model, *instance.args)
-        return Finding(instance.kind, instance.name, format_arguments(instance), reasons)
+        return Finding(instance.kind, instance.name, format_arguments(instance), abridge_values(reasons))
 
 
 class _MemoizedProperty(property):

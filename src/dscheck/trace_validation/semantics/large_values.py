@@ -177,14 +177,24 @@ def toggle_member(members: frozenset[Place] | LargeMembers, place: Place) -> fro
     return reduce(LargeMembers.toggle, members, _NO_MEMBERS) if len(members) > CHUNK_SIZE else members
 
 
+def is_literal(name: Hashable) -> bool:
+    """Return whether a key can be recovered from its text alone: an int, a string, or a tuple of these."""
+    return type(name) in (int, str) or (type(name) is tuple and all(map(is_literal, name)))
+
+
 class Entries:
     """The entries of a dict variable by key, in a table of buckets by the hashes of the keys."""
 
-    __slots__ = ("_hash", "_length", "_rows")
+    __slots__ = ("_hash", "_length", "_other_keys", "_rows")
 
     def __init__(self) -> None:
         self._rows: dict[int, dict[int, dict[Any, Any]]] = {}
-        self._length = self._hash = 0
+        self._length = self._hash = self._other_keys = 0
+
+    @property
+    def has_literal_keys(self) -> bool:
+        """Whether `is_literal` is true of all keys."""
+        return not self._other_keys
 
     def __len__(self) -> int:
         return self._length
@@ -205,6 +215,7 @@ class Entries:
             del bucket[name]
         copy._rows = self._rows | {code % _ROWS: row | {code % _COLUMNS: bucket}}
         copy._length = self._length + bool(entry) - bool(old)
+        copy._other_keys = self._other_keys + (0 if is_literal(name) else copy._length - self._length)
         copy._hash = self._hash ^ hash((code, old)) ^ hash((code, entry))
         return copy
 

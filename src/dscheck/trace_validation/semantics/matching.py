@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
+import ast
 import json
 import re
-from collections import deque
+import warnings
+from collections import Counter, deque
 from collections.abc import Mapping, Sequence, Set
+from contextlib import suppress
 from dataclasses import is_dataclass
 from decimal import Decimal
 from enum import Enum
 from typing import Any, Final
 
 from dscheck._compat.catalogue import list_class_names
-from dscheck.checker.notation.frozen import FrozenMapping
+from dscheck.checker.notation.frozen import FrozenMapping, freeze, get_factory
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import format_value, key
 from dscheck.common.formatting import shorten
 from dscheck.trace_validation.readings import LogError
-from dscheck.trace_validation.semantics.large_values import LongItems
+from dscheck.trace_validation.semantics.large_values import Entries, LongItems, is_literal
 
 ATOMS: Final = frozenset((type(None), bool, int, str))
 _NUMBERS: Final = (int, float)
 NUMBER: Final = re.compile(r"[-+]?[0-9]++(\.[0-9]*+)?([eE][-+]?[0-9]{1,3})?")
 _INDEX: Final = re.compile(r"-?\d{1,18}")
 _MAX_WIDTH: Final = 160
+PARSE_ERRORS: Final = (SyntaxError, ValueError, TypeError, RecursionError, MemoryError)
 
 
 class _Missing:
@@ -95,11 +99,27 @@ def _matches_set_text(members: Set[Any], text: str) -> bool:
 
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
     """Compare all entries of a dict, the listed entries of a table, or the listed fields of a record."""
-    if isinstance(actual, FrozenMapping) and len({_find_key(actual, name) for name in logged}) != len(actual):
-        return False
+    if isinstance(actual, FrozenMapping):
+        return find_different_entry(actual, logged) is None
     if isinstance(actual, dict):
         return all(matches(get_item(actual, name), value) for name, value in logged.items())
     return (is_dataclass(actual) or hasattr(actual, "_fields")) and find_difference(actual, logged) is None
+
+
+def find_different_entry(actual: FrozenMapping, logged: Mapping[Any, Any]) -> tuple[Any, Any, Any] | None:
+    """Return a key at which two dicts differ, with the model's and the log's value; one may be MISSING.
+
+    As for Python's `==`, a count of 0 in a `Counter` is the same as a missing key.
+    """
+    is_counter, has_literal_keys = isinstance(actual, Counter), all(map(is_literal, actual))
+    unshown = dict(actual)
+    for name, value in logged.items():
+        found = _find_key(actual, name, has_literal_keys=has_literal_keys)
+        entry = actual.get(found, 0 if is_counter else MISSING)
+        if entry is MISSING or not matches(entry, value):
+            return name if found is MISSING else found, entry, value
+        unshown.pop(found, None)
+    return next(((name, entry, MISSING) for name, entry in unshown.items() if entry or not is_counter), None)
 
 
 def _matches_items(actual: Any, logged: Sequence[Any] | Set[Any]) -> bool:
@@ -158,16 +178,20 @@ def get_length(value: Any) -> Any:
 def get_item(container: Any, logged: Any) -> Any:
     """Return the entry of a dict or the item of a sequence, by a key as a log writes it.
 
-    From the path `x[a][b]`, the key is `a][b`.
+    From the path `x[a][b]`, the key is `a][b`. A `defaultdict` or `Counter` has a default for a missing key.
     """
-    if isinstance(container, dict) and (name := _find_key(container, logged)) is not MISSING:
-        return container[name]
+    if isinstance(container, dict):
+        has_literal_keys = isinstance(container, FrozenMapping) and all(map(is_literal, container))
+        if (name := _find_key(container, logged, has_literal_keys=has_literal_keys)) is not MISSING:
+            return container[name]
     if type(logged) is str and "][" in logged:
         first, _, rest = logged.partition("][")
         inner = get_item(container, first)
         return MISSING if inner is MISSING else get_item(inner, rest)
     if isinstance(container, dict):
-        return MISSING
+        if (factory := get_factory(container)) is not None:
+            return freeze(factory(), "the default of a defaultdict")
+        return 0 if isinstance(container, Counter) else MISSING
     if not (isinstance(container, list | tuple | deque | LongItems) and _INDEX.fullmatch(logged)):
         raise LogError(
             f"{describe(container)} has no item [{abridge(logged)}]; only dicts, lists and tuples have items"
@@ -175,10 +199,32 @@ def get_item(container: Any, logged: Any) -> Any:
     return container[int(logged)] if -len(container) <= int(logged) < len(container) else MISSING
 
 
-def _find_key(container: Mapping[Any, Any], logged: Any) -> Any:
+def _find_key(container: Mapping[Any, Any], logged: Any, *, has_literal_keys: bool) -> Any:
     if type(logged) is str and logged in container:
         return logged
+    if has_literal_keys and type(logged) is str:
+        return literal if (literal := parse_key(logged)) in container else MISSING
+    if has_literal_keys and is_literal(logged) and logged in container:
+        return logged
     return next((name for name in container if matches(name, logged)), MISSING)
+
+
+def list_keys(entries: Entries, logged: str) -> list[Any]:
+    """Return the keys of a dict variable that a text may mean. Literal keys need no search."""
+    if entries.has_literal_keys or entries.get(logged):
+        return [name for name in (logged, parse_key(logged)) if entries.get(name)]
+    return [name for name, _ in entries.items() if matches(name, logged)]
+
+
+def parse_key(text: str) -> Any:
+    """Return the int, quoted string or tuple of these that a text describes; or else the text."""
+    if len(text) < _MAX_WIDTH and NUMBER.fullmatch(text):
+        number = Decimal(text)
+        return int(number) if number == number.to_integral_value() else text
+    if text.startswith(("(", "'", '"')):
+        with suppress(*PARSE_ERRORS), warnings.catch_warnings(action="ignore"):
+            return value if is_literal(value := ast.literal_eval(text)) else text
+    return text
 
 
 def describe_record(record: Any) -> str:

@@ -5,25 +5,36 @@ from __future__ import annotations
 import linecache
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum, auto
 from itertools import islice
 from pathlib import Path
 from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck.checker.notation.frozen import FrozenMapping
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.run import Collection, Disabled, Place
 from dscheck.checker.traces.explain import explain_guard
 from dscheck.common.user_frames import is_dscheck
 from dscheck.trace_validation.semantics.execution import Execution, NoSuchOption
-from dscheck.trace_validation.semantics.matching import MISSING, describe, find_difference, get_field
+from dscheck.trace_validation.semantics.matching import (
+    MISSING,
+    abridge,
+    describe,
+    find_difference,
+    find_different_entry,
+    get_field,
+    parse_key,
+)
 from dscheck.trace_validation.semantics.state import Cell, decode, is_variable
 
 if TYPE_CHECKING:
+    from types import FrameType
+
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.rules.instances import Instance
-    from dscheck.checker.traces.finding import Finding
+    from dscheck.checker.traces.finding import Finding, Reason
     from dscheck.trace_validation.readings import Reading
     from dscheck.trace_validation.semantics.facts import Accessor
     from dscheck.trace_validation.semantics.state import State
@@ -53,7 +64,7 @@ class Mismatch:
     text: str
     details: tuple[str, ...] = ()
     cells: Sequence[Cell] = ()
-    """The variables in question."""
+    """The variables and entries of dicts in question. The key of an entry may be as the log writes it."""
     finding: Finding | None = None
     state: State | None = None
     """The state to show; for a violated property, the one after the step."""
@@ -68,23 +79,81 @@ class Mismatch:
         return self.stage, self.matched
 
 
-def explain_fact(accessor: Accessor, actual: Any, logged: Any, when: str) -> str:
-    """Describe a variable that differs from the log."""
+def explain_fact(accessor: Accessor, actual: Any, logged: Any, when: str) -> tuple[str, Sequence[Cell]]:
+    """Describe a variable that differs from the log, and return its cells. Of a dict, describe one entry."""
+    name, keys = accessor.text, [] if accessor.key is None else [parse_key(accessor.key)]
+    while isinstance(actual, FrozenMapping) and isinstance(logged, Mapping):
+        difference = find_different_entry(actual, logged)
+        assert difference is not None
+        key, actual, logged = difference
+        name += f"[{describe(key)}]"
+        keys.append(key)
+    cells = accessor.cells
+    if keys and len(cells) == 1 and _is_dict(whole := cells[0]):
+        cells = (Place(whole.owner, whole.name, keys[0], whole),)
+    shown = "no such entry" if logged is MISSING else describe(logged)
     if actual is MISSING:
-        return f"{when}the model has no {accessor.text}, but the log has {describe(logged)}"
-    if isinstance(logged, Mapping) and hasattr(actual, "dst") and (name := find_difference(actual, logged)):
-        detail = "" if name == "type" else f"{name}={describe(logged[name])} in "
-        return f"{when}{accessor.text} is {describe(actual)}, but the log has {detail}{describe(logged)}"
-    return f"{when}{accessor.text} is {describe(actual)}, but the log has {describe(logged)}"
+        return f"{when}the model has no {name}, but the log has {shown}", cells
+    if isinstance(logged, Mapping) and hasattr(actual, "dst"):
+        field = find_difference(actual, logged)
+        if field and field != "type":
+            shown = f"{field}={describe(logged[field])} in {shown}"
+    return f"{when}{name} is {describe(actual)}, but the log has {shown}", cells
 
 
 def describe_reads(step: Instance, run: Execution, only: Iterable[Cell] = ()) -> tuple[str, ...]:
     """Describe the values that a step read, or `only` some, in the state before it."""
-    cells = sorted(
-        (cell for cell in only or run.reads or () if isinstance(cell, Place | Collection)), key=str
-    )
-    values = [f"{cell} = {describe(decode(cell, run.old.get(cell, run.get(cell))))}" for cell in cells]
+    variables = [cell for cell in only or run.reads or () if is_variable(cell)]
+    cells = sorted(_narrow_to_entries(run, variables), key=str)
+    values = [f"{abridge(cell)} = {describe(_read_earlier(run, cell))}" for cell in cells]
     return (f"{step.name} read {_join_some(values, 2 * _MAX_LISTED)}",) if values else ()
+
+
+def _is_dict(cell: Cell) -> bool:
+    return isinstance(cell, Collection) and cell.empty is not None
+
+
+def _narrow_to_entries(run: Execution, cells: Iterable[Cell]) -> list[Cell]:
+    """Replace each dict by the entries that a run has read, unless it has counted or listed them all."""
+    read, narrowed = run.entries_read or set(), list[Cell]()
+    for cell in cells:
+        entries = [one for one in read if isinstance(one, Place) and one.within is cell]
+        narrowed += entries if entries and cell not in read else [cell]
+    return narrowed
+
+
+def _read_earlier(run: Execution, cell: Cell) -> Any:
+    """Return the value of a variable, or of a dict's entry, before a run."""
+    if isinstance(cell, Place) and cell.within is not None:
+        entry = run.old.get(cell.within, run.get(cell.within)).get(cell.key)
+        return entry[0] if entry else MISSING
+    return decode(cell, run.old.get(cell, run.get(cell)))
+
+
+def abridge_values(reasons: Iterable[Reason]) -> tuple[Reason, ...]:
+    """Shorten the values in an explanation, which may have grown along the log."""
+    return tuple(
+        replace(reason, values=tuple((name, abridge(value)) for name, value in reason.values))
+        for reason in reasons
+    )
+
+
+def _find_user_frame(error: BaseException) -> tuple[FrameType, int] | None:
+    """Return the innermost frame of the model's code, and its line."""
+    frames = [one for one in walk_tb(error.__traceback__) if not is_dscheck(one[0].f_code.co_filename)]
+    return frames[-1] if frames else None
+
+
+def _format_place(frame: FrameType, line: int) -> str:
+    return f"{Path(frame.f_code.co_filename).name}, line {line}"
+
+
+def explain_missing_entry(step: Instance, run: Execution, entry: Place, error: KeyError) -> Mismatch:
+    """Describe a step that has raised an error, because a dict variable lacks a key."""
+    text = f"{step.label()} needs {abridge(entry)}, which does not exist"
+    if place := _find_user_frame(error):
+        text += f" ({_format_place(*place)})"
+    return Mismatch(Stage.GUARD, text, cells=(entry,), matched=len(run.reads or ()))
 
 
 def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mismatch:
@@ -99,19 +168,16 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
             listed = f"{options[0]} to {options[-1]}"
         text = f"{step.label()} cannot choose {choice}; its options are {listed}"
         return Mismatch(Stage.CHOICE, text, describe_reads(step, run), matched=len(run.picks))
-    frames = [
-        (frame, line)
-        for frame, line in walk_tb(disabled.__traceback__)
-        if not is_dscheck(frame.f_code.co_filename)
-    ]
-    if not frames:
+    if (place := _find_user_frame(disabled)) is None:
         return Mismatch(Stage.GUARD, f"{step.label()} is not enabled", describe_reads(step, run))
-    frame, line = frames[-1]
+    frame, line = place
     step_reads, run.reads = run.reads or set(), set()
-    reasons = explain_guard(frame, line)
+    entries_read, run.entries_read = run.entries_read, None  # the explanation lists whole dicts
+    reasons = abridge_values(explain_guard(frame, line))
+    run.entries_read = entries_read
+    run.reads.update(filter(_is_dict, step_reads))  # a run reads each entry only once
     details = [f"{name} = {value}" for reason in reasons for name, value in reason.values if value[:1] != "<"]
     source = linecache.getline(frame.f_code.co_filename, line).strip()
-    place = f"{Path(frame.f_code.co_filename).name}, line {line}"
     condition = " or ".join(reason.condition for reason in reasons)
     text = (
         f"{step.label()} requires {condition}"
@@ -124,13 +190,16 @@ def explain_disabled(step: Instance, run: Execution, disabled: Disabled) -> Mism
         run.reads |= step_reads
     unnamed = [cell for cell in run.reads if is_variable(cell) and cell not in named]
     calls_helper = any(not hasattr(Model, name) for name in _METHOD_CALL.findall(condition))
-    if unnamed and (calls_helper or not named):
-        values += describe_reads(step, run, unnamed)
+    shown = [cell for cell in _narrow_to_entries(run, named) if cell not in named]
+    if calls_helper or not named:
+        shown += unnamed
+    if shown:
+        values += describe_reads(step, run, shown)
     return Mismatch(
         Stage.GUARD,
-        f"{text} ({place})",
+        f"{text} ({_format_place(frame, line)})",
         values,
-        named or tuple(filter(is_variable, run.reads)),
+        _narrow_to_entries(run, named or unnamed),
         matched=len(step_reads),
     )
 

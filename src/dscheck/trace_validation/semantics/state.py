@@ -7,7 +7,7 @@ not stored holds 0.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -16,6 +16,7 @@ from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import key
+from dscheck.trace_validation.semantics.large_values import Entries
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.operations import Event
@@ -53,6 +54,20 @@ class Move:
     """The new value of each message's cell that it wrote."""
     recorded: Sequence[Event] = ()
     changed: Sequence[Cell] = ()
+    entries: Sequence[Place] = ()
+    """The entries of dicts that it changed."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Write:
+    """A change of a variable or of a dict's entry. Unlike its move, it keeps no values alive."""
+
+    cell: Cell
+    step: Instance | None
+    where: Location
+    is_hidden: bool
+    number: int
+    """The number of moves before it."""
 
 
 @dataclass(slots=True)
@@ -61,8 +76,10 @@ class Path:
 
     move: Move
     parent: Path | None
-    earlier_writes: dict[Cell, Move] | None = None
-    """Set on the oldest link that `cut` kept: for each variable, the last dropped move that changed it."""
+    earlier_writes: Entries | None = None
+    """Set on the oldest link that `cut` kept: for each variable and entry, its last dropped `Write`."""
+    dropped: int = 0
+    """On that link, the number of dropped moves."""
 
     def __iter__(self) -> Iterator[Path]:
         link: Path | None = self
@@ -70,27 +87,32 @@ class Path:
             yield link
             link = link.parent
 
-    def find_last_write(self, cells: Sequence[Cell]) -> Move | None:
-        """Return the last move that changed one of the cells."""
-        for link in self:
-            if any(cell in link.move.changed for cell in cells):
-                return link.move
-            if link.earlier_writes:
-                return next(
-                    (move for cell, move in reversed(link.earlier_writes.items()) if cell in cells), None
-                )
-        return None
+    def find_last_write(self, is_wanted: Callable[[Cell], bool]) -> Write | None:
+        """Return the last change of one of the wanted variables and entries."""
+        writes = (write for cell, write in _collect_writes(list(self)).items() if is_wanted(cell))
+        return min(writes, key=lambda write: (-write.number, str(write.cell)), default=None)
 
     def cut(self, length: int) -> None:
         """Drop all but the last `length` moves."""
-        links = list(self)[length - 1 :]
-        if len(links) > 1:
-            writes = dict(links[-1].earlier_writes or {})
-            for link in links[:0:-1]:
-                for cell in filter(is_variable, link.move.changed):
-                    writes.pop(cell, None)  # keeps the entries in the order of the moves
-                    writes[cell] = link.move
-            links[0].parent, links[0].earlier_writes = None, writes
+        last, *dropped = list(self)[length - 1 :] or [self]
+        if dropped:
+            last.parent, last.earlier_writes = None, _collect_writes(dropped)
+            last.dropped = dropped[-1].dropped + len(dropped)
+
+
+def _collect_writes(links: Sequence[Path]) -> Entries:
+    """Return the last `Write` of each variable and entry on a whole path, which begins with its last link."""
+    oldest = links[-1]
+    moves = {
+        cell: (number, link.move)
+        for number, link in enumerate(reversed(links), oldest.dropped)
+        for cell in (*link.move.changed, *link.move.entries)
+    }
+    writes = oldest.earlier_writes or Entries()
+    for cell, (number, move) in moves.items():
+        if is_variable(cell):
+            writes = writes.replace(cell, Write(cell, move.step, move.where, move.is_hidden, number))
+    return writes
 
 
 @dataclass(slots=True)

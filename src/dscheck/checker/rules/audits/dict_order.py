@@ -6,16 +6,19 @@ order of insertion. So a sample of runs is repeated with other orders, and must 
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence
-from itertools import islice, pairwise
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import chain, islice, pairwise
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.key_order import OTHER_ORDERS, describe_order_dependence, reordered_dicts
+from dscheck.checker.notation.key_order import (
+    OTHER_ORDERS,
+    OrderSampler,
+    describe_order_dependence,
+    reordered_dicts,
+)
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.slot import State, trim_state
 from dscheck.common.errors import ModelError
-from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
@@ -24,42 +27,34 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.common.limits import Budget
 
-_FIRST_SAMPLES: Final = 40
 _MAX_CHOICES: Final = 256
 
 
-class DictOrderAudit:
+class DictOrderAudit(OrderSampler):
     """Keeps a sample of the runs that have got several keys in sorted order."""
 
     def __init__(self, system: CompiledModel) -> None:
-        self.dicts: set[str] = set()
-        """The names of all dicts from which a run has got them."""
+        super().__init__()
         self._system = system
-        self._counts: Counter[Hashable] = Counter()
         self._samples: list[tuple[int, State]] = []
 
     def sample(self, tree: int, state: State, run: Run) -> None:
-        """For each place in the model's code, keep the first runs, and then two for each doubling."""
-        self.dicts |= run.sorted_dicts
-        is_kept = False
-        for site in run.order_sites:
-            self._counts[site] = count = self._counts[site] + 1
-            is_kept |= count <= _FIRST_SAMPLES or count // (count & -count) in (1, 3)
-        if is_kept:
+        if self.count_run(run):
             self._samples.append((tree, list(state)))
-
-    def describe_assumption(self) -> Iterator[str]:
-        if self.dicts:
-            yield f"the keys of {join_with_and(sorted(self.dicts))} are in sorted order"
 
     def find_warnings(self, counterexample: Sequence[EngineStep], budget: Budget) -> Iterator[str]:
         """Yield a warning for each method that is found to depend on the order."""
+        system = self._system
+        taken = [(tree, before) for (_, _, before), (tree, _, _) in pairwise(counterexample)]
+        checked = [(tree, state) for _, _, state in counterexample[-1:] for tree in system.trees(*PREDICATES)]
+        return self.check(chain(checked, taken, self._samples), budget)
+
+    def check(self, runs: Iterable[tuple[int, State]], budget: Budget) -> Iterator[str]:
+        """Yield a warning for each method that depends on the order in one of these (tree, state) pairs."""
         system, reported = self._system, set()
         if not self.dicts:
             return
-        taken = [(tree, before) for (_, _, before), (tree, _, _) in pairwise(counterexample)]
-        checked = [(tree, state) for _, _, state in counterexample[-1:] for tree in system.trees(*PREDICATES)]
-        for tree, state in [*checked, *taken, *self._samples]:
+        for tree, state in runs:
             instance = system.instances[tree]
             if budget.is_expired:
                 break
