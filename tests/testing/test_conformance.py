@@ -14,6 +14,7 @@ from dscheck import DscheckError, Model, Node, action, choose, require, testing,
 from dscheck.models.services.lease_lock import LeaseLock
 from dscheck.testing import conforms, runs
 from dscheck.testing.model_runs import Run
+from dscheck.testing.summaries import collect_summaries
 
 
 class Client(Node):
@@ -263,3 +264,52 @@ def test_an_adapter_whose_state_never_changes_is_undecided_unless_its_guards_are
     with pytest.raises(DscheckError, match="nothing that was compared ever changed"):
         conforms(Labelled(), Unimplemented, steps=3)
     conforms(Labelled(), type("Guarded", (Lock,), {"state": Unimplemented.state}), steps=3)
+
+
+class Jobs(Model):
+    jobs: dict[int, bool] = var({})
+
+    @action
+    def submit(self, job: range(2)):
+        self.jobs[job] = True
+
+    @action
+    def start(self):
+        require(self.jobs)
+        del self.jobs[next(iter(self.jobs))]
+
+
+class SmallestFirst:
+    def __init__(self):
+        self.jobs = {}
+
+    def submit(self, job):
+        self.jobs[job] = True
+
+    def start(self):
+        del self.jobs[min(self.jobs)]
+
+    def state(self):
+        return {"jobs": self.jobs}
+
+
+@pytest.mark.slow
+def test_a_model_that_depends_on_the_order_of_a_dict_neither_accuses_nor_passes_silently():
+    class LargestFirst(SmallestFirst):
+        def start(self):
+            del self.jobs[max(self.jobs)]
+
+    class Forgetful(SmallestFirst):
+        def submit(self, job):
+            pass
+
+    warning = "start depends on the order of the keys in jobs"
+    with pytest.raises(DscheckError, match=f"is undecided: {warning}"):
+        conforms(Jobs, LargestFirst, steps=5)
+    with pytest.raises(DscheckError, match=f"allows no warning: {warning}"):
+        conforms(Jobs, SmallestFirst, steps=5, strict=True)
+    with collect_summaries() as summaries:
+        conforms(Jobs, SmallestFirst, steps=5)
+    assert warning in summaries[0]
+    with pytest.raises(AssertionError, match="differs from Jobs after 1 step"):
+        conforms(Jobs, Forgetful, steps=5)

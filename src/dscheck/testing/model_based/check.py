@@ -9,6 +9,7 @@ from dscheck.checker.search.outcome import find_former_names
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.account import Account
 from dscheck.common.formatting import plural
+from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.testing.model_based.accounting import account_for_comparison, account_for_cover, measure_shares
 from dscheck.testing.model_based.cover import DEFAULT_LENGTH, Cover, CoverOptions
@@ -49,7 +50,9 @@ def check_conformance(
         return _report_mismatch(comparison, _shorten(comparison, mismatch, search))
 
     account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
-    account += Account(warnings=driver.finish())
+    audit = walker.system.dict_order_audit
+    warnings = (*driver.finish(), *audit.find_warnings((), Budget(Limits())))
+    account += Account(assumptions=tuple(audit.describe_assumption()), warnings=warnings)
     verdict, model = account.verdict(complete=True), walker.model
     headline = f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
     if verdict is not Verdict.HOLDS:
@@ -79,14 +82,32 @@ def _shorten(comparison: Comparison, mismatch: Mismatch, search: RandomSearch) -
 
 
 def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
-    """Return the result for a mismatch. A hang is undecided, because the adapter may only be slow."""
+    """Return the result for a mismatch.
+
+    A hang is undecided, because the adapter may only be slow. So is a run that depends on the order of a
+    dict's keys, because the implementation may have them in another order.
+    """
     model, count = comparison.walker.model, plural(len(mismatch.walk.calls), "step")
+    name, warnings = comparison.driver.name, _find_order_dependence(comparison, mismatch.walk)
+    headline = f"{name} {mismatch.kind} {model} after {count}"
+    if warnings:
+        headline = f"whether {name} conforms to {model} is undecided: {warnings[0]}"
     return Conformance(
-        verdict=Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED,
-        headline=f"{comparison.driver.name} {mismatch.kind} {model} after {count}",
+        verdict=Verdict.UNDECIDED if warnings or mismatch.kind == HANGS else Verdict.VIOLATED,
+        headline=headline,
         model=type(model).__name__,
         params=model.params,
         former_names=find_former_names(type(model)),
         trace=comparison.walker.build_trace(mismatch.walk),
         reasons=tuple(mismatch.details),
+        account=Account(warnings=warnings),
     )
+
+
+def _find_order_dependence(comparison: Comparison, walk: Walk) -> tuple[str, ...]:
+    """Return the warnings for the steps of a walk, and for the guards that were compared at its end."""
+    walker, last = comparison.walker, walk.states[-1]
+    guarded = walker.list_guarded(last, comparison.driver.guards) if comparison.driver.guards else []
+    runs = [(call.tree, state) for call, state in zip(walk.calls, walk.states, strict=False)]
+    runs += [(call.tree, last) for call in guarded]
+    return tuple(walker.system.dict_order_audit.check(runs, Budget(Limits())))

@@ -47,7 +47,10 @@ class Conformance(Outcome):
             lambda: render_block(reasons) + render_evidence(self.trace, None),
             fallback=[Preformatted(steps), reasons],
         )
-        return Report(self.headline, self.verdict, [evidence, Facts(facts + self.account.facts())])
+        facts += self.account.facts()
+        if not self.account.strict:  # a strict account has listed its warnings as doubts
+            facts += [Fact.warning(text) for text in self.account.warnings if text not in self.headline]
+        return Report(self.headline, self.verdict, [evidence, Facts(facts)])
 
     def to_json(self) -> dict[str, Any]:
         """Return plain data; docs/reference/adapters.md describes it."""

@@ -82,6 +82,8 @@ class PathCache:
         while (picks := footprints[-1].next_picks(0)) is not None:
             footprints.append(self._system.run(tree, observe, picks))
         self.run_count += len(footprints)
+        for footprint in footprints:
+            self._system.dict_order_audit.sample(tree, state, footprint.run)
 
         children, key = self._roots, tree
         for observation, result in observed.values():
