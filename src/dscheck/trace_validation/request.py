@@ -171,5 +171,7 @@ class Request(FollowOptions):
     """Whether the record of a step must show all its messages itself."""
     tries_all_orders: bool = False
     """Whether to try every interleaving of the events of different logs or nodes, instead of one."""
+    audits_all_runs: bool = False
+    """Whether to test every run, and not only a sample, for a dependence on the order of a dict's keys."""
     last_event: int | None = None
     """Stop once this many events of the log have been matched with steps."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, MutableMapping
 from copy import deepcopy
-from traceback import walk_tb
 from types import FunctionType
 from typing import Any, Self
 
@@ -105,10 +104,11 @@ class TrackedDict(NotAValue):
 
     def __getitem__(self, name: Hashable) -> Any:
         if (value := self._entries.find(name)) is MISSING:
-            scratch = self._empty.make_empty()
-            value = scratch[name]  # a `dict` raises KeyError, and a `defaultdict` inserts the key
-            if scratch:
-                self[name] = value
+            if isinstance(self, Counter):
+                return 0
+            if (factory := get_factory(self._empty)) is None:
+                raise self._make_key_error(name)
+            return self.setdefault(name, factory())
         return value
 
     def get(self, name: Hashable, default: Any = None, /) -> Any:
@@ -121,8 +121,8 @@ class TrackedDict(NotAValue):
     def __delitem__(self, name: Hashable) -> None:
         if name in self:
             self._entries.remove(name)
-        else:
-            del self._empty.make_empty()[name]  # it raises KeyError, unless it is a `Counter`
+        elif not isinstance(self, Counter):
+            raise self._make_key_error(name)
 
     def setdefault(self, name: Hashable, default: Any = None) -> Any:
         if self._entries.find(name) is MISSING:
@@ -134,7 +134,7 @@ class TrackedDict(NotAValue):
             self._entries.remove(name)
             return value
         if default is MISSING:
-            raise KeyError(name)
+            raise self._make_key_error(name)
         return default
 
     def update(self, *others: Any, **named: Any) -> None:
@@ -149,6 +149,17 @@ class TrackedDict(NotAValue):
             return _operator("__ior__")(self, other)  # type: ignore[no-any-return]
         self.update(other)
         return self
+
+    def move_to_end(self, key: Hashable, last: bool = True) -> None:
+        move = self.__getattr__("move_to_end")
+        if key not in self:
+            raise self._make_key_error(key)
+        move(key, last)
+
+    def _make_key_error(self, name: Hashable) -> KeyError:
+        error = KeyError(name)
+        vars(error)["collection"] = self._collection  # for `find_missing_entry`
+        return error
 
     # -- methods that observe all entries
 
@@ -194,11 +205,8 @@ def _identify_factory(factory: Any) -> object:
 
 def find_missing_entry(error: KeyError) -> Place | None:
     """Return the entry that a dict variable lacks, if one of its methods has raised this error."""
-    *_, (frame, _) = walk_tb(error.__traceback__)
-    tracked = frame.f_locals.get("self")
-    if type(tracked) is not TrackedDict or frame.f_locals.get("name") == "popitem":
-        return None
-    return tracked._entries.find_place(error.args[0])
+    collection = getattr(error, "collection", None)
+    return open_buffer(collection).find_place(error.args[0]) if isinstance(collection, Collection) else None
 
 
 def open_buffer(collection: Collection) -> EntryBuffer:

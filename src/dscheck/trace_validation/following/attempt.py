@@ -12,7 +12,6 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.notation.key_order import KeyOrder, reordered_dicts
 from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
@@ -53,6 +52,7 @@ class Attempt:
         self.model, self.request, self._budget = model, request, budget
         self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]
         context = Context.create(model, request.properties)
+        context.order_audit.checks_all = request.audits_all_runs
         self.interpreter = Interpreter(
             context,
             request.properties,
@@ -216,18 +216,20 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
 def find_order_dependence(attempt: Attempt, budget: Budget) -> list[str]:
     """Return warnings if a mismatch may come from the order of a dict's keys.
 
-    The audit has checked only some runs of each method. For the others, the search is repeated with the keys
-    in reverse, and must fail at the same event.
+    If the audit has left out some runs, the search is repeated with an audit of all.
     """
     audit = attempt.interpreter.context.order_audit
-    if audit.warnings or not audit.unchecked:
-        return list(audit.warnings.values())
-    request = replace(attempt.request, keep_run=False, failures={}, last_event=attempt.furthest + 1)
-    with suppress(DscheckError), reordered_dicts(KeyOrder(shift=0, is_reversed=True)):
-        again = _search_with_copies(attempt.model, request, budget)
-        if again.stop or again.furthest == attempt.furthest:
-            return []
-    return [audit.describe_unchecked()]
+    if audit.has_unchecked_runs and not audit.warnings:
+        request = replace(
+            attempt.request,
+            keep_run=False,
+            failures={},
+            last_event=attempt.furthest + 1,
+            audits_all_runs=True,
+        )
+        with suppress(DscheckError):
+            audit = _search_with_copies(attempt.model, request, budget).interpreter.context.order_audit
+    return list(audit.warnings.values())
 
 
 def _logs_show_any(attempt: Attempt, steps: list[str]) -> bool:

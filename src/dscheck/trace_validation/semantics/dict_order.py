@@ -24,8 +24,8 @@ class DictOrderAudit(OrderSampler):
         super().__init__()
         self.warnings: dict[str, str] = {}
         """By method."""
-        self.unchecked: dict[str, frozenset[str]] = {}
-        """For each method with runs beyond its sample, the dicts that they have read."""
+        self.checks_all = False
+        self.has_unchecked_runs = False
         self._is_checking = False
 
     def check(self, method: str, run: Run, find_outcome: Callable[[], object], *, is_decisive: bool) -> None:
@@ -35,8 +35,8 @@ class DictOrderAudit(OrderSampler):
         """
         if self._is_checking or method in self.warnings:
             return
-        if not self.count_run(run) and not is_decisive:
-            self.unchecked[method] = run.sorted_dicts.union(self.unchecked.get(method, ()))
+        if not (self.count_run(run) or is_decisive or self.checks_all):
+            self.has_unchecked_runs = True
             return
         self._is_checking = True
         try:
@@ -48,11 +48,6 @@ class DictOrderAudit(OrderSampler):
                         return
         finally:
             self._is_checking = False
-
-    def describe_unchecked(self) -> str:
-        """Return the warning for a dependence that must be in one of the runs beyond the samples."""
-        dicts = frozenset[str]().union(*self.unchecked.values())
-        return describe_order_dependence(" or ".join(self.unchecked), dicts)
 
 
 def _find_outcome_or_error(find_outcome: Callable[[], object]) -> object:
