@@ -29,3 +29,10 @@ def test_command_prints_a_row_for_the_selected_model() -> None:
     command = [sys.executable, "-m", "benchmarks.naive", "--only", "commit", "--param", "n=2", "--runs", "1"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
     assert [row.split(" | ")[:2] for row in done.stdout.splitlines()[2:]] == [["| commit", "38"]]
+
+
+@pytest.mark.exhaustive
+def test_walks_are_compared_with_independent_processes() -> None:
+    command = [sys.executable, "-m", "benchmarks.naive.walks", "--only", "load_balancing", "--time", "1"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    assert done.stdout.splitlines()[-1].startswith("| load_balancing |")
