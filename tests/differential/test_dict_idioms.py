@@ -208,6 +208,8 @@ def build_branching_model(steps):
 @pytest.mark.slow
 @given(PROGRAMS)
 @example([["self.table[0] = n.setdefault(1, dict())"]])
+@example([["self.table[0] = self.a"]])
+@example([["self.b = self.a"]])
 def test_a_direct_run_leaves_nothing_for_the_next(program):
     def list_states(direct):
         model = build_branching_model(list(map(compile_step, program)))

@@ -167,6 +167,11 @@ class PlainDict(TrackedDict):
         """Enter it in the run's bindings, as the variable's descriptor would."""
         self._state.bindings.get(self._target, lambda: self)
 
+    @property
+    def is_bound(self) -> bool:
+        """Whether its variable is in the run's bindings."""
+        return self._state.bindings.find(self._target) is not None
+
     # -- access to the content
 
     def _build(self) -> dict[Any, Any]:

@@ -220,8 +220,6 @@ class PlainState:
         def assign(value: Any) -> None:
             if value is attributes[name]:  # as in `s.known |= ...`
                 return
-            if isinstance(value, PlainDict):
-                value.bind()
             original.open()
             variable.set(owner, value)
             self._assigned_dicts.append((attributes, name, original))
@@ -257,6 +255,8 @@ class PlainState:
         for holder, container in bindings.claims.values():
             if id(container) in assigned or (isinstance(holder, Place) and isinstance(container, NotAValue)):
                 raise Unsupported  # a dict and another variable may share it
+            if isinstance(container, PlainDict) and not container.is_bound:
+                raise Unsupported  # its own variable still has it
         for place, entry in self.defaults.items():
             if place.owner.layout is not read_only:
                 self.written[place] = entry
