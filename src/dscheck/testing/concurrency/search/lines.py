@@ -95,7 +95,11 @@ def _iter_methods(cls: type) -> Iterator[CodeType]:
     }
     for definition in definitions.values():
         function = definition.fget if isinstance(definition, property) else definition
-        if inspect.isfunction(function) and inspect.isfunction(inner := inspect.unwrap(function)):
+        if (
+            inspect.isfunction(function)
+            and inspect.isfunction(inner := inspect.unwrap(function))
+            and is_under_test(inner)
+        ):
             yield inner.__code__
 
 
