@@ -95,7 +95,7 @@ LARGE_SIZES: Final[dict[str, tuple[dict[str, int], int | None]]] = {
     "write_through": ({"clients": 4, "writes": 4}, None),
     "xa_recovery": ({"databases": 8}, None),
 }
-"""The parameters and the depth limit with which a search takes about a second or two."""
+"""The parameters and the depth limit with which a search takes about a second, and at most ten."""
 
 HEAD: Final = """\
 | model | property | mutants, with counterexample lengths | states | CPU-seconds | Python calls |
