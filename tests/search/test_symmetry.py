@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -383,3 +384,31 @@ def test_a_small_search_makes_no_guess(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 100)
     monkeypatch.delattr(symmetry, "Transposition")
     assert explore(Line()).states == 60
+
+
+@dataclass(frozen=True)
+class Pair:
+    low: Runner
+    high: Runner
+
+    def __post_init__(self) -> None:
+        assert self.low < self.high
+
+
+class Paired(Line):
+    """Its records cannot be built from permuted runners."""
+
+    join = None
+    pair: Pair | None = var(None)
+
+    @action
+    def form(self, low: Runner, high: Runner) -> None:
+        require(low < high)
+        self.pair = Pair(low, high)
+
+
+def test_a_value_that_raises_when_it_is_permuted_ends_the_attempt(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 30)
+    _, guessed = compare_with_full_search(Paired)
+    assert guessed.symmetry is not None
+    assert not guessed.symmetry.classes

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.reduction.transposition import Atom, NotPermutable, Transposition
+from dscheck.checker.rules.reduction.transposition import Atom, Transposition
 
 if TYPE_CHECKING:
     from dscheck._engine import Report, Search
@@ -51,7 +51,7 @@ class SampledStates:
             value = slot.values[number]
             try:
                 place, content = swap.map_place(slot.place), swap.map_content(slot.place, value)
-            except NotPermutable:
+            except Exception:  # NotPermutable, or an error of a record's constructor
                 return True  # the permutation tables give the reason
             if place is slot.place and content is value:
                 image[slot.number] = number
