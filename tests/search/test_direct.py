@@ -55,6 +55,7 @@ from search.test_disk import search_in_memory, search_on_disk
 def small_allowance(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make small searches alternate between tracked and direct runs."""
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 300)
+    monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
 
 
 def list_direct(result: Result) -> set[str]:
@@ -207,6 +208,7 @@ def test_views_are_not_applied_to_all_values_of_direct_runs(monkeypatch: pytest.
             return self.cards[0] == 0
 
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
+    monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
     monkeypatch.setattr(slot, "_MAX_VIEW_RESULTS", 50)
     result = explore(Shuffle(), audit="all")
     assert (result.states, result.counts) == (120, {"ace_on_top": 24})
@@ -383,6 +385,7 @@ def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytes
         return sum(cost.tracked_runs for cost in explore(Pool(limit=12)).profile)
 
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
+    monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
     slowed = count_tracked_runs()
     monkeypatch.setattr(policy, "_SLOWDOWN", 1)
     assert slowed < count_tracked_runs()
