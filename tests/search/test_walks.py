@@ -179,7 +179,8 @@ class Log(Model):
 
 
 @pytest.mark.slow
-def test_walks_run_methods_directly():
+def test_walks_run_methods_directly(monkeypatch):
+    monkeypatch.setattr("dscheck.checker.rules.direct.policy._MAX_HEAD_START", 0)
     costs = {cost.name: cost for cost in explore(Log, walks=100, length=20).profile}
     assert costs["is_valid"].direct_runs > costs["is_valid"].tracked_runs
 
