@@ -144,9 +144,9 @@ class TrackedDict(NotAValue):
             for name, value in dict(*others, **named).items():
                 self[name] = value
 
-    def __ior__(self, other: Any) -> Self:
+    def __ior__(self, other: Any) -> Self:  # type: ignore[misc]
         if isinstance(self, Counter):
-            return _operator("__ior__")(self, other)  # type: ignore[no-any-return]
+            return _operator("__ior__")(self, other)
         self.update(other)
         return self
 

@@ -137,7 +137,7 @@ class FrozenMapping(Frozen, dict[Any, Any]):
         return iter(self.keys())
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(self.keys())
+        return iter(list(self)[::-1])
 
     def keys(self) -> Any:
         return dict(self._list_items(IN_VALUE)).keys()

@@ -164,7 +164,7 @@ class Executor:
         finally:
             if self._run.sorted_dicts:
                 self._order_audit.sample(tree, self._run.encoded.numbers, self._run)
-                self._run.sorted_dicts = self._run.order_sites = frozenset()
+                self._run.sorted_dicts, self._run.order_sites = frozenset(), frozenset()
         return reply
 
     # -- implementation
