@@ -151,7 +151,9 @@ class WaitsForClock:
 
 @pytest.mark.exhaustive
 def test_loop_that_repeats_its_state_waits():
-    assert "visit() is still waiting" in assert_fails(SpinsForTurn, first=[[("visit",)]] * 2)
+    report = assert_fails(SpinsForTurn, first=[[("visit",)]] * 2)
+    assert "visit() is still waiting" in report
+    assert "if a call that is still waiting after 1,000 timers never ends" in report
 
 
 def test_time_passes_while_a_loop_spins():

@@ -57,8 +57,11 @@ def format_report(
     arguments = [_format_argument(list(calls)) for calls in program]
     if setup := get_setup(program):
         arguments.append(f"setup=[{', '.join(map(_format_series, _split_series(setup)))}]")
+    headline = f"{name} is not {level.value}: no sequential order of the calls gives these results"
+    if any(operation.was_given_up for operation in operations):
+        headline += f", if a call that is still waiting after {FULL_PATIENCE:,} timers never ends"
     parts = [
-        [f"{name} is not {level.value}: no sequential order of the calls gives these results."],
+        [f"{headline}."],
         _format_setup(get_setup(program)),
         _format_clients(operations),
         [
