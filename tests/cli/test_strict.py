@@ -141,7 +141,8 @@ def test_explore_is_undecided_after_a_warning(engine):
 def test_explore_accepts_a_selection_and_keeps_a_violation():
     assert dscheck("explore", "bits.py:Bit", "--strict", "--property", "is_bit").exit_code == 0
     violated = dscheck("explore", "bits.py:Broken", "--strict", "--property", "is_bit")
-    assert (violated.exit_code, "strict" in violated.output) == (1, False)
+    mentions = [line.split()[0] for line in violated.output.splitlines() if "strict" in line]
+    assert (violated.exit_code, mentions) == (1, ["repeat"])
 
 
 def test_a_model_keeps_its_parameter():
