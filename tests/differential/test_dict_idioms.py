@@ -174,7 +174,11 @@ def run_model(kind, model, length):
             result = explore(model, direct=kind, audit="none", workers=1)
     except DscheckError as error:
         return "aliased" if "refer to the same object" in str(error) else str(error)
-    return "" if result.verdict is Verdict.HOLDS else str(result)
+    if result.verdict is Verdict.HOLDS:
+        return ""
+    if kind == "follow" and result.finding is None:  # a step that needs a missing key does not fit
+        return f"KeyError in step {result.line}"
+    return str(result)
 
 
 @pytest.mark.slow
@@ -185,6 +189,7 @@ def test_dicts_match_python(program):
     for kind in ("off", "on", "follow"):
         outcome = run_model(kind, build_model(steps, states), len(steps))
         assert end in outcome if end else not outcome, (kind, outcome)
+        assert not outcome.startswith("KeyError in step") or outcome.endswith(f" {len(states)}")
 
 
 def build_branching_model(steps):

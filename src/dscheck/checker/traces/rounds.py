@@ -25,8 +25,8 @@ _MIN_FOLDED_LINES: Final = 12
 _MAX_PERIOD: Final = 1_000
 """The most parts of a round; inner rounds count as one."""
 _NUMBER: Final = re.compile(r"((?<![\w)])-[1-9][0-9]{0,17}|0|[1-9][0-9]{0,17})")
-_WORD_END: Final = re.compile(r"\w*\Z")
-_SUBJECT: Final = re.compile(r"(?:del )?([\w.]+(?:\[[^\]\d]+\])*)")
+_WORD_END: Final = re.compile(r"(?<!\w)\w*+\Z")
+_SUBJECT: Final = re.compile(r"(?:del )?([\w.]++(?:\[[^\[\]\d]++\])*+)")
 """The first name in a line, with the keys after it that contain no number."""
 _MAX_LISTED: Final = 6
 
