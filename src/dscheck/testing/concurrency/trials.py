@@ -79,7 +79,8 @@ class Options(TypedDict, total=False):
     seconds: float
     """The budget of work, in nominal CPU seconds.
 
-    The default is 7, up to 17.5 with more than 12 methods, or 300 with `settings` or `schedules`.
+    The default is 7, or 300 with `settings` or `schedules`. The 7 become up to 17.5 with more than 12 methods,
+    or if they cover less than half of the pairs of methods.
     """
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
@@ -107,8 +108,8 @@ _MAX_THREADED_PROGRAMS: Final = 50
 """Threads are slower than tasks, so they get fewer programs unless `settings` is given."""
 _DEFAULT_SECONDS: Final = 7.0
 _USUAL_MEMBERS: Final = 12
-"""With more members, the default budget grows in proportion, by a factor of at most `_MAX_SCALE`."""
-_MAX_SCALE: Final = 2.5
+"""With more members, the default budget grows in proportion."""
+_MAX_DEFAULT_SECONDS: Final = 17.5
 _SIZED_SECONDS: Final = 300.0
 """The default budget of a test that sets the size of its search."""
 _MIN_PROGRAMS: Final = 20
@@ -209,16 +210,21 @@ class _TestRunner:
         for name, reason in self._calls.skipped.items():
             if options["methods"] or not self._calls.by_member:
                 raise DscheckError(f"{self._name}.{name} cannot be called: {reason}; {_ARGUMENTS_REMEDY}")
-        if "seconds" not in options and not is_sized:
-            self._seconds = round(
-                self._seconds * min(max(len(self._members) / _USUAL_MEMBERS, 1), _MAX_SCALE), 1
-            )
-            subject.work.limit_time(self._seconds)
+        self._has_default_budget = "seconds" not in options and not is_sized
+        self._raise_budget(self._seconds * len(self._members) / _USUAL_MEMBERS)
         self._budget = Budget(subject.work, self._seconds)
         create_oracle = None
         if "spec" in options:
             create_oracle = partial(create_specification_oracle, first, options["spec"], level)
         self._checker = ProgramChecker(self._name, subject, level, create_oracle)
+
+    def _raise_budget(self, seconds: float = _MAX_DEFAULT_SECONDS) -> float:
+        """Raise the default budget towards these seconds, and return the increase."""
+        before = self._seconds
+        if self._has_default_budget:
+            self._seconds = max(before, round(min(seconds, _MAX_DEFAULT_SECONDS), 1))
+            self._subject.work.limit_time(self._seconds)
+        return self._seconds - before
 
     def _examine(self, previous: Any, instance: Any) -> None:
         """Find the members of the object, and the code to trace."""
@@ -339,7 +345,7 @@ class _TestRunner:
         search = PairSearch(self._subject, self._checker, self._calls, phase.members, options["calls"])
         work, extension = self._subject.work, max(self._seconds / 2, _MIN_EXTENSION_SECONDS)
         budget = Budget(work, min(seconds, convert_runs(runs)))
-        coverage = search.run(budget, extended=Budget(work, budget.remaining + extension))
+        coverage = search.run(budget, Budget(work, budget.remaining + extension), self._raise_budget)
         if search.failures:
             first, *others = search.failures.values()
             raise first.add_others(others)
@@ -437,7 +443,8 @@ class _TestRunner:
         was_cut = any(coverage.was_cut for coverage in self._coverage)
         has_pairs = any(coverage.pairs for coverage in self._coverage)
         places = subject.work.describe_places()
-        too_short = Doubt(f"the time ran out after a few schedules ({places})", "raise seconds=")
+        when = "after a few schedules" if statistics.is_short else "before one pair of methods was covered"
+        too_short = Doubt(f"the time ran out {when} ({places})", "raise seconds=")
         return account + Account(
             left_out=tuple(
                 Omission(

@@ -86,12 +86,20 @@ class PairSearch:
         """The ordered pairs of members whose likely preemptions have run in no case, with their cases."""
         self._pairs: set[frozenset[str]] = set()
 
-    def run(self, budget: Budget, extended: Budget) -> Coverage:
-        """Search until the budget is spent. A search that is too short for a verdict may use `extended`."""
+    def run(self, budget: Budget, extended: Budget, raise_budget: Callable[[], float]) -> Coverage:
+        """Search until the budget is spent. A search that is too short for a verdict may use `extended`.
+
+        If most pairs are not covered by then, it goes on for the seconds that `raise_budget` returns.
+        """
         self._explorer.begin(extended)
         self._streams.add(self._advance(_take(budget, _MAX_EXPLORATION_SECONDS)), _MAIN_WEIGHT)
         has_failed = False
-        while not self._streams.has_ended and not (extended if self._is_short else budget).is_spent:
+        while not self._streams.has_ended:
+            if (extended if self._is_short else budget).is_spent:
+                is_behind = 2 * self._count_covered() < len(self._pairs)
+                if self.failures or self._is_short or not is_behind or not (more := raise_budget()):
+                    break
+                budget, extended = Budget(self._work, more), Budget(self._work, more + extended.remaining)
             next(self._streams)
             if self.failures and not has_failed:
                 budget, has_failed = Budget(self._work, _take(budget, _MAX_FAILURE_SECONDS)), True
