@@ -197,3 +197,26 @@ def test_run_that_covers_no_pair_is_no_pass(monkeypatch):
     monkeypatch.setattr(trials, "_MIN_EXTENSION_SECONDS", 0)
     with pytest.raises(DscheckError, match="the time ran out"):
         assert_passes(Long, 50, [[("rise",)]] * 2, schedules=30, seconds=0.01)
+
+
+class Wide:
+    """Each pair of its methods has many likely preemptions, and no race."""
+
+    def __init__(self):
+        self._last = 0
+
+    def _stir(self):
+        for _ in range(2):
+            self._last = self._last + self._last + self._last
+        return 1
+
+    one, two, three, four = ((lambda self: self._stir()) for _ in range(4))
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(("options", "is_raised"), [({}, True), ({"seconds": 0.3}, False)])
+def test_default_budget_is_raised_if_few_pairs_are_covered(monkeypatch, capsys, options, is_raised):
+    monkeypatch.setattr(trials, "_DEFAULT_SECONDS", 0.3)
+    monkeypatch.setattr(trials, "_MAX_DEFAULT_SECONDS", 2.0)
+    linearizable(allow_vacuous=True, **options)(lambda: Wide())()
+    assert ("10 of 10 pairs" in capsys.readouterr().out) is is_raised

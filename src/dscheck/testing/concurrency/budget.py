@@ -136,6 +136,12 @@ class Work:
         self.was_timed_out |= uncounted > 0
         return self.seconds + max(uncounted, 0.0)
 
+    def is_on_time(self, seconds: float) -> bool:
+        """Return whether the real time is near a budget. If not, the search counts as cut by a clock."""
+        is_late = self._measure_real_time() > seconds + _STARTUP_SECONDS
+        self.was_timed_out |= is_late
+        return not is_late
+
     def require_time(self) -> None:
         """Raise OutOfTime if the test has reached its limit."""
         real = self._measure_real_time()

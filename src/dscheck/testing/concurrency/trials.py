@@ -79,8 +79,8 @@ class Options(TypedDict, total=False):
     seconds: float
     """The budget of work, in nominal CPU seconds.
 
-    The default is 7, or 300 with `settings` or `schedules`. The 7 become up to 17.5 with more than 12 methods,
-    or if they cover less than half of the pairs of methods.
+    The default is 7, or 300 with `settings` or `schedules`. The 7 become up to 17.5 with more than 12
+    methods, or if they cover less than half of the pairs of methods.
     """
     cancel: bool
     """Whether a waiting asyncio client may be cancelled. The default is False."""
@@ -221,8 +221,8 @@ class _TestRunner:
     def _raise_budget(self, seconds: float = _MAX_DEFAULT_SECONDS) -> float:
         """Raise the default budget towards these seconds, and return the increase."""
         before = self._seconds
-        if self._has_default_budget:
-            self._seconds = max(before, round(min(seconds, _MAX_DEFAULT_SECONDS), 1))
+        if self._has_default_budget and seconds > before and self._subject.work.is_on_time(before):
+            self._seconds = round(min(seconds, _MAX_DEFAULT_SECONDS), 1)
             self._subject.work.limit_time(self._seconds)
         return self._seconds - before
 
