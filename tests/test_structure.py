@@ -209,7 +209,7 @@ def test_no_dead_definitions() -> None:
     used.update(
         word
         for path in list_files(".rs", "engine")
-        for word in re.findall(r'call_method\d?\("(\w+)"', path.read_text("utf-8"))
+        for word in re.findall(r'call_method\d?\((?:py, )?"(\w+)"', path.read_text("utf-8"))
     )
     dead = []
     for path in list_modules().values():

@@ -17,7 +17,7 @@ from dscheck.histories.mappings.draft.sample import Field, find_cell
 from dscheck.histories.mappings.fields import parse_value
 
 _MAX_QUESTIONS: Final = 5
-_NUMBERED: Final = re.compile(r"(?!0$)\w*\d\w*")
+_NUMBERED: Final = re.compile(r"(?<!\w)(?!0$)[^\W\d]*+\d\w*+")
 """A word with a digit, other than 0, which may stand for "nothing" or "no"."""
 
 
