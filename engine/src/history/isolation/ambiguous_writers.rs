@@ -119,7 +119,7 @@ pub fn prove(facts: &Facts, level: WeakLevel, base: BaseOrder, budget: &Budget) 
     let result = split_by_writer(&reduced.facts, &|facts: &Facts| {
         Ok(weak::find_disjoint_cycles(facts, level, base, budget)?.into_iter().min_by_key(Vec::len))
     });
-    // The core's transactions were numbered anew, so the cases are translated back to the history's ids.
+    // The core's transactions were renumbered, so the cases are translated back to the history's ids.
     let mut cases = result.ok().flatten().unwrap_or_default();
     for (sources, steps) in &mut cases {
         sources.iter_mut().for_each(|read| read.renumber(&reduced.original_ids));

@@ -22,7 +22,7 @@
 //! Python has replied to queries          write_queries      the current sizes
 //! new states were stored                 write_states       the current sizes
 //! states were found on disk and removed  write_duplicates   the current size of the last table
-//! all states were encoded anew           write_grouping     the current sizes
+//! all states were re-encoded             write_grouping     the current sizes
 //! a checkpoint is due                    write_checkpoint   none
 //! ```
 //!
@@ -125,7 +125,7 @@ impl Journal {
         if !direct.is_empty() {
             direct.serialize(&mut queries);
         }
-        // A reply may add a value that needs more bits, so that the store's tables are encoded anew. A replay
+        // A reply may add a value that needs more bits, so that the store's tables are re-encoded. A replay
         // of the queries does the same, so the new tables need not be written.
         self.mark_written(space);
         self.records.write(&queries)

@@ -43,7 +43,7 @@ pub struct UnobservedWrite {
 
 /// The accesses to check: writes that took effect, and reads with a known source.
 ///
-/// They are numbered anew, and keys are numbered from 0. Columns without a comment are as in `AccessColumns`.
+/// They are renumbered, and keys are numbered from 0. Columns without a comment are as in `AccessColumns`.
 #[derive(Default)]
 pub struct Accesses {
     /// The index in `AccessColumns`. It ascends, so each session is contiguous and in order.

@@ -109,14 +109,14 @@ impl Search<'_> {
     /// Adds the cells that keep an operation from being next.
     fn add_obstacle(&mut self, index: usize, focus: &mut Vec<Span>) {
         match self.find_conflict(index) {
-            // The conflict names the key at fault. The exception is `WrongRefusal`: a transaction was
-            // refused although all its comparisons are true, so any of their keys may be at fault.
+            // The conflict names the key that causes it. The exception is `WrongRefusal`: a transaction was
+            // refused although all its comparisons are true, so any of their keys may be the cause.
             Some(Conflict { key: Some(key), kind, .. }) if kind != Kind::WrongRefusal => {
                 add_spans(focus, &[span_of(key)])
             }
-            // The operation can run, or only the order of revisions prevents it. No cell is at fault.
+            // The operation can run, or only the order of revisions prevents it. No cell is the cause.
             None | Some(Conflict { kind: Kind::MissingRevision | Kind::Overtaken, .. }) => {}
-            // No single key is at fault, so all cells of the operation are added.
+            // No single key is the cause, so all cells of the operation are added.
             Some(_) => add_spans(focus, &self.list_spans(index)),
         }
     }

@@ -63,7 +63,7 @@ impl IndexCache {
             (self.index, self.reached_goals) = (None, reached_goals.clone());
         }
         let budget = states * if rules.symmetry.is_some() { WORK_PER_ORBIT } else { WORK_PER_STATE };
-        // A direct tree is one whose method Python runs anew for each state. It has a gap in most states, so
+        // A direct tree is one whose method Python runs again for each state. It has a gap in most states, so
         // the index would leave most states to the `Expander`.
         if self.index.is_some() || budget <= self.work_needed || !rules.direct.trees.is_empty() {
             return;

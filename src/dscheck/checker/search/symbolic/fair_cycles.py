@@ -68,7 +68,7 @@ class FairCycles:
 
         Suppose that the path ends in a, and that fairness requires the step a -> b. If b leads back to a, the
         cycle is a -> b -> a. If not, a -> b becomes part of the path before the cycle, which then starts at
-        b. Obligations are found anew after each extension, because new states may enable further fair steps.
+        b. Obligations are recomputed after each extension, because new states may enable further fair steps.
         """
         loop = len(path) - 1
         while True:

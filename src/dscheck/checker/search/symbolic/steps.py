@@ -98,7 +98,7 @@ def _narrow(
     """Return the transitions that start in `subset` or, if `is_after`, end in it.
 
     `constraint` is the (tree, result) that selects `subset`; None where the property raises, which ends the
-    chain. With fewer sources, the targets are computed anew, and the constraints on them are applied again.
+    chain. With fewer sources, the targets are recomputed, and the constraints on them are applied again.
     Take the steps a -> x, b -> y and b -> z, where a constraint has left the targets {x, y}. Narrowing the
     sources to {b} gives the successors {y, z}, and that constraint then leaves {y}.
     """

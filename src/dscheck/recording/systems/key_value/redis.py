@@ -373,7 +373,7 @@ class RedisSession(Consumer):
         try:
             return connection.execute(*words)
         except (NoEffect, ErrorReply) as error:
-            # The primary may have changed, so the next command connects anew.
+            # The primary may have changed, so the next command reconnects.
             self.close()
             if _INVALID.search(str(error)):
                 # Such a command can never work. The mark ends the run, unless the workload catches the error.

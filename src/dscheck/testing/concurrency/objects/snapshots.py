@@ -172,7 +172,7 @@ class ResultReader:
             return name, self._read_fields(value, [field.name for field in fields(value) if field.compare])
         if cls is SimpleNamespace:
             return name, self._read_fields(value, sorted(vars(value)))
-        # A function or class may be created anew in each call, so only its name is compared.
+        # A function or class may be created again in each call, so only its name is compared.
         if callable(value) and hasattr(value, "__qualname__"):
             return name, value.__qualname__
         if issubclass(cls, ReferenceType):

@@ -100,7 +100,7 @@ def _merge_retries(
         7   put(x, 1)  timeout  100-150
         7   put(x, 1)  200      160-170     together: one successful put from 100 to 170
 
-    Reads are not merged, since each attempt observes the state anew.
+    Reads are not merged, since each attempt observes the state again.
     """
     column, rows = schema.table.fields["call"], np.arange(len(starts))
     is_alone = ~column.filled | cells.functions.mark(lambda function: function.is_read_only)
