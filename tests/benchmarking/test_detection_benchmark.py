@@ -26,7 +26,7 @@ with pytest.MonkeyPatch.context() as patch:
 BUGS = [(name, bug) for name, store in WORKLOADS.items() if store.is_mapped for bug in store.bugs]
 
 
-def verify_natively(calls: list[Call], path: Path) -> Verdict:
+def verify_natively(calls: list[Call], path: Path, model: str | None) -> Verdict:
     """Check the calls in dscheck's own format, with the coarsest times that a shape writes."""
     lines = []
     for call in calls:
@@ -40,7 +40,7 @@ def verify_natively(calls: list[Call], path: Path) -> Verdict:
             line |= {name: value for name, value in fields.items() if value is not None}
         lines.append(json.dumps(line) + "\n")
     path.write_text("".join(lines))
-    return verify(read(path)).verdict
+    return verify(read(path), model=model).verdict
 
 
 def generate(workload: str, bug: str, size: int) -> Twins:
@@ -51,10 +51,11 @@ def generate(workload: str, bug: str, size: int) -> Twins:
 @pytest.mark.sampled(ci=7)
 @pytest.mark.parametrize(("workload", "bug"), BUGS)
 def test_twins_have_their_verdicts_in_the_own_format(workload: str, bug: str, tmp_path: Path) -> None:
+    model = WORKLOADS[workload].model
     for size in section.SIZES:
         twins = generate(workload, bug, size)
-        assert verify_natively(twins.correct, tmp_path / "correct.jsonl") is Verdict.HOLDS, size
-        assert verify_natively(twins.buggy, tmp_path / "buggy.jsonl") is Verdict.VIOLATED, size
+        assert verify_natively(twins.correct, tmp_path / "correct.jsonl", model) is Verdict.HOLDS, size
+        assert verify_natively(twins.buggy, tmp_path / "buggy.jsonl", model) is Verdict.VIOLATED, size
 
 
 @pytest.mark.parametrize("bug", WORKLOADS["versions"].bugs)

@@ -43,6 +43,8 @@ class Case:
     path: Path
     buggy: bool
     is_mapped: bool
+    model: str | None
+    """The `--model` of the run with the shape's mapping, which serves several data types."""
 
 
 Trials = dict[str, Trial]
@@ -63,7 +65,7 @@ def write_cases(shape: Shape, folder: Path, seed: int, *, quick: bool) -> Iterat
         for buggy, calls in ((False, twins.correct), (True, twins.buggy)):
             path = folder / f"{shape.name}-{workload}-{variant}-{bug if buggy else 'correct'}{shape.suffix}"
             path.write_bytes(shape.export(calls, extras, label))
-            yield Case(shape, path, buggy, store.is_mapped)
+            yield Case(shape, path, buggy, store.is_mapped, store.model)
 
 
 def run_case(case: Case, dscheck: CommandLine, *, mappings: bool, options: Sequence[str] = ()) -> Trials:
@@ -76,7 +78,8 @@ def run_case(case: Case, dscheck: CommandLine, *, mappings: bool, options: Seque
         draft.unlink(missing_ok=True)
         drafting = dscheck.run("verify", case.path, "--draft-mapping", draft)
         replies[DRAFT] = verify("--mapping", draft) if drafting.code == 0 else drafting
-        replies[MAPPING] = verify("--mapping", case.shape.mapping)
+        model = ("--model", case.model) if case.model else ()
+        replies[MAPPING] = verify("--mapping", case.shape.mapping, *model)
     return {way: Trial(case.buggy, reply) for way, reply in replies.items()}
 
 

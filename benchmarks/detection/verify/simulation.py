@@ -48,6 +48,8 @@ class Store(ABC):
     may_time_out: ClassVar[tuple[str, ...]] = ()
     is_mapped: ClassVar[bool] = True
     """Whether the shapes' mappings read the field that shows the bug. If not, they must give no verdict."""
+    model: ClassVar[str | None] = None
+    """The data type that a user must name, because the functions fit another one too."""
 
     def __init__(self, random: Random) -> None:
         self.random = random

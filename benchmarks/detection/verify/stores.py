@@ -134,6 +134,7 @@ class Queue(Store):
 
 class Stack(Queue):
     key, put, take, taken_index = "undo", "push", "pop", -1
+    model = "stack"  # a short history with `push` and `pop` may also be that of a faulty queue
 
 
 class Lock(Store):
