@@ -13,6 +13,7 @@ from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, History
 from sampling import scale_count, subsample
 from sessions.generators import Access, all_sessions, one_by_one, sessions, transactions
+from sessions.timed_operations import Op, build_history
 
 SESSION = {"cosmos-session": Requirements(sessions=True, prefix=True)}
 BOUNDS = {
@@ -116,6 +117,29 @@ def test_bounds_that_need_different_orders_are_violated_jointly() -> None:
     names = ["bounded-staleness:k=2", "bounded-staleness:t=12ns", "bounded-staleness:k=2,t=12ns"]
     verdicts = [result.verdict for result in check(builder.build(), names)]
     assert verdicts == [Verdict.HOLDS, Verdict.HOLDS, Verdict.VIOLATED]
+
+
+def test_two_bounds_are_not_violated_if_too_many_writes_overlap_to_search() -> None:
+    """The order 2, 1, 5, 3, 4 satisfies both bounds, and the unread writes can follow it after all reads.
+
+    With 62 of those, the search for both bounds exceeds its window of 64 versions; that for k alone does not.
+    """
+    operations = [
+        Op(1, "write", 1, None, 2, 24),
+        Op(2, "write", 2, None, 20, 40),
+        Op(3, "write", 3, None, 28, 38),
+        Op(4, "write", 4, None, 31, 59),
+        Op(5, "write", 5, None, 32, 52),
+        Op(6, "read", None, 5, 44, 90),
+        Op(7, "read", None, 1, 45, 46),
+        Op(8, "read", None, 3, 64, 91),
+    ]
+    unread = [Op(number, "write", number, None, 58, number) for number in range(100, 162)]
+    levels = ["bounded-staleness:k=3,t=8ns"]
+    assert check(build_history(*operations), levels)[0].verdict is Verdict.HOLDS
+    (result,) = check(build_history(*operations, *unread), levels)
+    assert result.verdict is Verdict.UNDECIDED
+    assert "too many orders to check both together" in str(result)
 
 
 def test_few_transactions_are_tried_in_all_orders() -> None:
