@@ -6,12 +6,16 @@ import json
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from dscheck import Verdict, verify
 from dscheck.common.account import Account, Doubt
+from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.consistency.reports.junit import render_junit
+from dscheck.specifications.catalogue import SPECIFICATIONS
 
 
 def write_history(folder: Path, *calls: tuple[str, object, object]) -> Path:
@@ -56,3 +60,24 @@ def test_allow_vacuous_is_not_offered_for_a_violation(tmp_path: Path, read: str,
     for text in (str(result), result.to_html(), render_junit(result)):
         assert "no fault struck" in text
         assert ("--allow-vacuous" in text) is (verdict is Verdict.UNDECIDED)
+
+
+@pytest.mark.parametrize(
+    ("options", "phrase"),
+    [
+        ({"consistency": ["read-committed"]}, "has operations on an unordered-queue, but read-committed"),
+        ({"consistency": ["convergent"]}, "has operations on an unordered-queue, but convergent"),
+        ({"initial": 5}, "an unordered-queue begins with a list"),
+        ({"initial": [None]}, "the initial value of an unordered-queue"),
+    ],
+)
+def test_the_article_fits_the_data_type(options: dict[str, Any], phrase: str, tmp_path: Path) -> None:
+    file = write_history(tmp_path, ("enqueue", 1, None), ("dequeue", None, 1))
+    with pytest.raises(DscheckError, match=phrase):
+        verify(file, model="unordered-queue", **options)
+
+
+def test_each_data_type_has_the_right_article() -> None:
+    phrases = {with_article(name) for name in SPECIFICATIONS}
+    with_an = {"an append-list", "an owned-lock", "an unordered-queue"}
+    assert {phrase for phrase in phrases if not phrase.startswith("a ")} == with_an

@@ -241,7 +241,7 @@ class Unhashable:
         ),
         (
             Unhashable(),
-            "unhashable is a Unhashable, which is not hashable; "
+            "unhashable is an Unhashable, which is not hashable; "
             "write a tuple, a NamedTuple or a frozen dataclass",
         ),
         ((1, [2]), "[2] is a list"),

@@ -192,7 +192,7 @@ class Exporter(Sender):
 
 def test_report_blames_no_call_for_its_result_and_is_valid_python():
     report = assert_fails(Exporter, first=[[("export", object())]] * 2)
-    assert "returned a Unreadable (reading it raised KeyError())" in report
+    assert "returned an Unreadable (reading it raised KeyError())" in report
     ast.parse(report.rpartition("@")[2])
 
 

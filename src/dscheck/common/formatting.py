@@ -29,6 +29,17 @@ def plural(count: int, noun: str) -> str:
     return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
+def with_article(noun: str) -> str:
+    """Put the indefinite article before a name, such as that of a data type or a class.
+
+    >>> [with_article(name) for name in ("queue", "unordered-queue", "unique-ids", "OrderedDict", "UUID")]
+    ['a queue', 'an unordered-queue', 'a unique-ids', 'an OrderedDict', 'a UUID']
+    """
+    # The exceptions begin with the sound "you".
+    begins_with_vowel = re.match(r"(?!uni|use|uu|ur[il]|uint|eu)[aeiou]", noun, re.IGNORECASE)
+    return f"an {noun}" if begins_with_vowel else f"a {noun}"
+
+
 def join_with_and(texts: Iterable[str]) -> str:
     """Return `a`, `a and b` or `a, b and c`; `nothing` for no items."""
     *leading, last = list(texts) or ["nothing"]

@@ -36,6 +36,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
@@ -209,8 +210,8 @@ class HistoryChecks:
         if isolation_levels and not self._interpretation.decisions.is_transactional:
             name = isolation_levels[0]
             raise DscheckError(
-                f"{self.history.name} has operations on a {self.datatype}, but {name} applies only to "
-                f"transactions: request linearizable, or leave {format_option('consistency')} out"
+                f"{self.history.name} has operations on {with_article(self.datatype)}, but {name} applies "
+                f"only to transactions: request linearizable, or leave {format_option('consistency')} out"
             )
         results: list[LevelResult] = []
         for family in Family:
@@ -348,12 +349,12 @@ class HistoryChecks:
         has_transactions = family is Family.REPLICATION and history.micro is not None
         if level in self._data_type.guarantees and not has_transactions:
             return
-        content = "transactions" if has_transactions else f"operations on a {self.datatype}"
+        content = "transactions" if has_transactions else f"operations on {with_article(self.datatype)}"
         names = list_data_types(lambda data_type: level in data_type.guarantees)
         applicable = (
             ", ".join(names)
             if family is Family.DELIVERIES
-            else f"a {' or a '.join(sorted(names, reverse=True))}"
+            else " or ".join(map(with_article, sorted(names, reverse=True)))
         )
         raise DscheckError(f"{history.name} has {content}, but {level} applies only to {applicable}")
 

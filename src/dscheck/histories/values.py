@@ -34,6 +34,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 
 TEXT, BYTES, BOOL, FLOAT, INTEGER, DECIMAL, RATIO = range(7)
 """The kinds of atoms, numbered as in the engine."""
@@ -163,7 +164,7 @@ class Values:
             return self.code(value.numerator)  # the one exception to "same type": 4/2 counts as 2
         if isinstance(value, str | bool | float | bytes | int | Fraction) or _is_decimal(value):
             return self._intern_atom(value)
-        raise DscheckError(f"a {type(value).__name__} cannot be a value of a history: {value!r}")
+        raise DscheckError(f"{with_article(type(value).__name__)} cannot be a value of a history: {value!r}")
 
     def code_texts(self, texts: Sequence[str]) -> list[int]:
         """Return the codes of many distinct strings, faster than `code` would."""

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Iterable
 from typing import Any, ClassVar
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.specifications.equality import typed_key
 from dscheck.specifications.specification import Specification, format_literal
 
@@ -31,20 +32,21 @@ class CollectionSpecification(Specification):
         allowed_types = (tuple,) if self.ordered else (tuple, frozenset)
         if not isinstance(elements, allowed_types):
             raise DscheckError(
-                f"a {self.name} begins with a list of its elements, so its initial value cannot be "
-                f"{format_literal(initial)}"
+                f"{with_article(self.name)} begins with a list of its elements, so its initial value "
+                f"cannot be {format_literal(initial)}"
             )
         # `typed_key` keeps apart values such as 1 and True, which are equal in Python.
         if self.distinct and len(set(map(typed_key, elements))) < len(elements):
             raise DscheckError(
-                f"the initial value of a {self.name} cannot have duplicates, as {format_literal(initial)} has"
+                f"the initial value of {with_article(self.name)} cannot have duplicates, as "
+                f"{format_literal(initial)} has"
             )
         # A function such as `dequeue` returns nil (None) if the collection is empty, so an element nil would
         # be ambiguous. A type with `read`, which returns all elements as a list, has no such problem.
         if None in elements and "read" not in self.functions:
             raise DscheckError(
-                f"the initial value of a {self.name} cannot contain nil: the result nil means that it is "
-                "empty"
+                f"the initial value of {with_article(self.name)} cannot contain nil: the result nil means "
+                "that it is empty"
             )
         self._elements = tuple(elements)
 

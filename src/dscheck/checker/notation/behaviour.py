@@ -43,7 +43,7 @@ from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.notation.quantifiers import enumerate_range, is_plain_data, suggest_finite_type
 from dscheck.checker.notation.views import VIEW
 from dscheck.common.errors import ModelError
-from dscheck.common.formatting import to_snake_case
+from dscheck.common.formatting import to_snake_case, with_article
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
@@ -142,8 +142,8 @@ class Behaviour:
         if receivers:
             receiver_names = " or ".join(receivers)
             return (
-                f"{message!r}: {message.dst} is a {node_class}, but {name} is for {receiver_names}; "
-                f"send it there, or {advice}"
+                f"{message!r}: {message.dst} is {with_article(node_class)}, but {name} is for "
+                f"{receiver_names}; send it there, or {advice}"
             )
         return f"{message!r}: no method of {self._model.__name__} receives {name}; {advice}"
 

@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Iterator, Sized
 from typing import Any
 
 from dscheck.common.errors import ModelError
+from dscheck.common.formatting import with_article
 
 
 def to_bool(value: object, method: object) -> bool:
@@ -63,7 +64,7 @@ def _holds_conditions(value: Any) -> bool:
 def describe_value(value: object) -> str:
     """Describe a value for an error: by its repr if it is data, otherwise by its type."""
     is_value = value is None or hasattr(type(value), "__bool__") or hasattr(type(value), "__len__")
-    return repr(value) if is_value else f"a {type(value).__name__}"
+    return repr(value) if is_value else with_article(type(value).__name__)
 
 
 def _suggest_fix(value: object) -> str:

@@ -37,6 +37,7 @@ from dscheck.checker.notation.held_objects import UnwrappedContainer
 from dscheck.checker.notation.run import Collection, Place, current_run, require_run
 from dscheck.checker.notation.values import NotAValue, format_value
 from dscheck.common.errors import ModelError
+from dscheck.common.formatting import with_article
 
 
 class BorrowedDict(UnwrappedContainer):
@@ -102,7 +103,7 @@ class TrackedDict(NotAValue):
                 else "to empty it, call clear()"
             )
             raise ModelError(
-                f"{self._collection} is declared as a {cls.__name__}, and cannot become "
+                f"{self._collection} is declared as {with_article(cls.__name__)}, and cannot become "
                 f"{format_value(value)}; {advice}"
             )
         if _identify_factory(get_factory(value)) != _identify_factory(factory):

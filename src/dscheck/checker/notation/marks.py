@@ -28,6 +28,7 @@ from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.messages import suggest_keywords
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
+from dscheck.common.formatting import with_article
 
 F = TypeVar("F", bound=Callable[..., Any])
 MARKED: Final = "__dscheck_marked__"
@@ -106,7 +107,8 @@ def check_returns_none(method: object, result: object) -> None:
         return
     if isinstance(result, Awaitable | Iterator | AsyncIterator):
         raise ModelError(
-            f"{method} returned a {type(result).__name__}, which has not run: it {_ATOMICITY_ADVICE}"
+            f"{method} returned {with_article(type(result).__name__)}, which has not run: "
+            f"it {_ATOMICITY_ADVICE}"
         )
     raise ModelError(
         f"{method} returned {describe_value(result)}, which would be ignored; write require(...) for its "

@@ -9,6 +9,7 @@ from typing import Any, TypeVar, cast
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.variables import Variable
 from dscheck.common.errors import ModelError
+from dscheck.common.formatting import with_article
 
 T = TypeVar("T", int, bool, str)
 
@@ -40,9 +41,8 @@ class Param:
         """Reject a value of the wrong type or out of range."""
         kind = type(self.default)
         if type(value) is not kind:
-            article = "an" if kind is int else "a"
             raise ModelError(
-                f"{self.name}={value!r}: {self.name} must be {article} {kind.__name__}, such as "
+                f"{self.name}={value!r}: {self.name} must be {with_article(kind.__name__)}, such as "
                 f"{self.default!r}"
             )
         is_too_low = self.least is not None and value < self.least

@@ -38,6 +38,7 @@ from typing import Any, ClassVar, Final
 
 from dscheck.checker.notation.introspection import FrozenContainer, Ranked, inspect_type
 from dscheck.common.errors import ControlFlow, ModelError
+from dscheck.common.formatting import with_article
 from dscheck.common.text import escape_unprintable
 
 SCALARS: Final = frozenset((type(None), bool, int, str, bytes))
@@ -148,7 +149,7 @@ def format_value(value: object) -> str:
     try:
         return escape_unprintable(_format(value))
     except RecursionError:
-        return f"<a {type(value).__name__}, nested too deeply to be shown>"
+        return f"<{with_article(type(value).__name__)}, nested too deeply to be shown>"
 
 
 def _format(value: Any) -> str:
@@ -242,7 +243,7 @@ def _find_problem(value: Any, depth: int) -> str | None:
 def _find_class_problem(cls: Any) -> str | None:
     """Return why no instance of a class is a valid value, with a fix; None if some are."""
     info, name = inspect_type(cls), cls.__name__
-    description = f"a {name}"
+    description = with_article(name)
     if info.is_trusted:
         return None
     if issubclass(cls, NotAValue):
@@ -287,7 +288,9 @@ def _find_instance_problem(value: object) -> str | None:
     if isinstance(value, BuiltinFunctionType) and not isinstance(value.__self__, ModuleType | None):
         return f"a bound method, which is compared by identity; {_WRITE_RECORD}"
     if name := _find_assignable(value):
-        return f"a {type(value).__name__}, {_MUTABLE}: its `{name}` can be assigned; {_WRITE_RECORD}"
+        return (
+            f"{with_article(type(value).__name__)}, {_MUTABLE}: its `{name}` can be assigned; {_WRITE_RECORD}"
+        )
     return None
 
 

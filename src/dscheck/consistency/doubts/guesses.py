@@ -39,6 +39,7 @@ from functools import partial
 import numpy as np
 
 from dscheck.common.account import Omission
+from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
@@ -179,7 +180,8 @@ def _iter_type_readings(
         other = data_type.list_look_alikes(history)[0]
         reading = _build_type_reading(name, other)
         reason = f"too few calls show that it is no faulty {other}"
-        doubt = Omission(f"the guess that it is a {name}", 1, reason, reading.remedy, may_hide_violation=True)
+        guess = f"the guess that it is {with_article(name)}"
+        doubt = Omission(guess, 1, reason, reading.remedy, may_hide_violation=True)
         yield replace(reading, doubts=(doubt,))
 
 
@@ -187,7 +189,7 @@ def _build_type_reading(name: str, other: str) -> AlternativeReading:
     guessed, rival = (format_option("model", model) for model in (name, other))
     remedy = f"if it is one, use {guessed}; if not, use {rival}"
     return AlternativeReading(
-        f"the guess that it is a {name}, and no {other}", remedy, partial(_as_type, other)
+        f"the guess that it is {with_article(name)}, and no {other}", remedy, partial(_as_type, other)
     )
 
 

@@ -27,6 +27,7 @@ import numpy.typing as npt
 
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
 from dscheck.consistency.interpretation.datatypes import is_versioned_kv, list_fitting_types
 from dscheck.histories.history import OK, History
@@ -82,8 +83,9 @@ def _infer_names(history: History, used: Collection[str]) -> dict[str, str]:
     distinct = {frozenset(renaming.items()): name for name, renaming in reversed(renamings.items())}
     if len(distinct) > 1:
         raise DscheckError(
-            f"{history.name} has the functions {', '.join(sorted(used))}, and they may be those of a "
-            f"{' or a '.join(sorted(distinct.values()))}: name it with {format_option('model')}"
+            f"{history.name} has the functions {', '.join(sorted(used))}, and they may be those of "
+            f"{' or '.join(map(with_article, sorted(distinct.values())))}: "
+            f"name it with {format_option('model')}"
         )
     return next(iter(renamings.values()), {})
 

@@ -18,6 +18,7 @@ import numpy as np
 
 from dscheck.common.account import Account, Guess
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.common.option_names import format_option
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.histories.history import APPEND, DELETE, OK, READ, WRITE, History
@@ -51,8 +52,9 @@ def check_initial_option(
     if is_unknown and not supports_unknown_initial(history, specification, datatype):
         supported = list_data_types(lambda data_type: data_type.supports_unknown_initial)
         raise DscheckError(
-            f"{history.name} has operations on a {datatype}, but initial values can be unknown only for the "
-            f"built-in {', '.join(supported)}, and for transactions on either registers or lists: "
+            f"{history.name} has operations on {with_article(datatype)}, but initial values can be unknown "
+            f"only for the built-in {', '.join(supported)}, "
+            "and for transactions on either registers or lists: "
             f"leave {option} out, and check a log that begins with a known state"
         )
     if is_own(specification):

@@ -32,7 +32,7 @@ import numpy as np
 import numpy.typing as npt
 
 from dscheck._engine import LinearizationReport
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import plural, with_article
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
@@ -311,7 +311,7 @@ def _describe_coverage(
 
 
 def _describe_algorithm(name: str, near_linear_keys: int, searched_keys: int) -> str:
-    fast = f"near-linear algorithm for a {name}"
+    fast = f"near-linear algorithm for {with_article(name)}"
     if not near_linear_keys:
         return SEARCH_ALGORITHM
     if not searched_keys:

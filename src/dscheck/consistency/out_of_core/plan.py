@@ -30,7 +30,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.common.formatting import join_with_and
+from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.interpretation import datatypes
 from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
@@ -166,7 +166,7 @@ def _find_obstacle(interpretation: Interpretation, specification: Specification)
     ):
         return obstacle.problem, obstacle.fix or IN_MEMORY_FIX
     if not specification.keyed:
-        return f"a {specification.name} is one object for all keys", IN_MEMORY_FIX
+        return f"{with_article(specification.name)} is one object for all keys", IN_MEMORY_FIX
     # Partitions are made by the recorded key, so the interpretation must not derive other keys.
     if not np.array_equal(sample.key, normalised.key):
         return "its objects are named by arguments", f"record them as `key`, or {IN_MEMORY_FIX}"

@@ -42,6 +42,7 @@ from threading import get_ident
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow, DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.testing.concurrency.objects.introspection import is_among
 from dscheck.testing.concurrency.objects.members import supports_with
 from dscheck.testing.concurrency.objects.operations import (
@@ -185,7 +186,7 @@ class Client:
             return reader.read(result), reader.describe(result)
         except Exception as error:
             reader.uncompared.add(f"the result of {member} (reading it raised {type(error).__name__})")
-            text = f"a {type(result).__name__} (reading it raised {error!r})"
+            text = f"{with_article(type(result).__name__)} (reading it raised {error!r})"
             return ("unreadable", type(error).__qualname__), text
         finally:
             self.uncompared |= reader.uncompared

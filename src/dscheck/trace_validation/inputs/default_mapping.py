@@ -34,6 +34,7 @@ from typing import TYPE_CHECKING, Any, Final
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import DictVariable, TableVariable, variables_of
+from dscheck.common.formatting import with_article
 from dscheck.common.lexicon.cells import LOG_LEVELS
 from dscheck.trace_validation.inputs.line_records import LineRecord, Prefix
 from dscheck.trace_validation.readings import LogError, Reading, Start
@@ -264,7 +265,9 @@ class DefaultMapping:
                     yield part, rest.pop(key)
                     break
                 if key == part and part != "clock" and value is not None and not is_variable:
-                    raise LogError(f'"{key}" is {describe(value)}, but must be a {types[0].__name__}')
+                    raise LogError(
+                        f'"{key}" is {describe(value)}, but must be {with_article(types[0].__name__)}'
+                    )
 
     def _has_variables(self, value: Any) -> bool:
         """Return whether a value is an object with facts, such as `{"term": 2}` or `{"s1": {"term": 2}}`."""

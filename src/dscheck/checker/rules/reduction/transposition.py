@@ -29,6 +29,7 @@ from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.networks import Queue
 from dscheck.common.errors import ModelError
+from dscheck.common.formatting import with_article
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
@@ -103,7 +104,7 @@ class Transposition:
             return cls._make(map(self.map_value, value))
         if is_dataclass(value) and all(field.init for field in fields(value)):
             return cls(**{field.name: self.map_value(getattr(value, field.name)) for field in fields(value)})
-        raise NotPermutable(f"the content of a {cls.__name__} cannot be permuted")
+        raise NotPermutable(f"the content of {with_article(cls.__name__)} cannot be permuted")
 
     def _contains_atom(self, value: Any) -> bool:
         """Return whether `value` contains one of the two atoms."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import with_article
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.linearizability.near_linear.datatype import KeyResult
@@ -35,6 +36,8 @@ def check_keys(
     """
     algorithm = get_data_type(datatype).near_linear
     if algorithm is None:
-        raise DscheckError(f"no near-linear check for a {datatype}; available: {', '.join(list_supported())}")
+        raise DscheckError(
+            f"no near-linear check for {with_article(datatype)}; available: {', '.join(list_supported())}"
+        )
     positions.validate_positions(history)
     return algorithm.check_keys(history, rows, seconds=seconds, reasons=reasons)

@@ -23,6 +23,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from dscheck._compat import aliases
+from dscheck.common.formatting import with_article
 from dscheck.common.lexicon.cells import (
     ALL_BOOLEANS,
     AMBIGUOUS_NULLS,
@@ -150,7 +151,7 @@ def format_cell(value: Any) -> str:
     if isinstance(value, tuple):
         return json.dumps(_to_json_list(value), ensure_ascii=False)
     kinds: dict[type, str] = {dict: "map", frozenset: "set", bytes: "byte string", Decimal: "exact decimal"}
-    raise ValueError(f"a {kinds.get(type(value), type(value).__name__)}")
+    raise ValueError(with_article(kinds.get(type(value), type(value).__name__)))
 
 
 def _is_safe_unquoted(text: str) -> bool:
@@ -173,7 +174,7 @@ def _to_json_list(value: Any) -> Any:
         return value
     if isinstance(value, float) and math.isfinite(value):
         return value
-    raise ValueError(f"a list with a {type(value).__name__}")
+    raise ValueError(f"a list with {with_article(type(value).__name__)}")
 
 
 def _reject_constant(name: str) -> None:

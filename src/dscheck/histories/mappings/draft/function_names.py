@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from dscheck.common.formatting import with_article
 from dscheck.common.lexicon.commands import (
     EXISTENCE_METHODS,
     FUNCTION_BY_VERB,
@@ -212,7 +213,8 @@ def _list_choices(names: dict[str, str], datatype: str | None) -> dict[str, str]
         function.overwrites for function in matched.values()
     ):
         forms.append(_CONDITIONAL_FORMS)
-    comment = f"A {datatype} has: {', '.join(forms)}. Give the argument and the result below."
+    subject = with_article(datatype).capitalize()
+    comment = f"{subject} has: {', '.join(forms)}. Give the argument and the result below."
     if datatype != "counter":
         comment += f" A counter has: {', '.join(declared_functions('counter'))}."
     return {
