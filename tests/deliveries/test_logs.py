@@ -103,6 +103,28 @@ def test_finds_and_explains_each_anomaly(name: str) -> None:
     assert sentence in anomaly.witness.sentence
 
 
+@pytest.mark.parametrize("results", [("OK", "OK"), (None, None), (1, None), (None, 0)])
+def test_polls_show_the_order_of_sends_that_returned_no_offset(results: tuple[Any, Any]) -> None:
+    sends = [(0, "send", value, result) for value, result in zip("ba", results, strict=True)]
+    [anomaly] = verify(build_sequential(*sends, make_poll(1, A, B))).level_result("in-order").anomalies
+    assert anomaly.name == "nonmonotonic-send"
+    assert "sent b to offset 1, but process 0 (line 2) later sent a to offset 0" in anomaly.witness.sentence
+    assert anomaly.witness.operations == (0, 1, 2)
+
+
+@pytest.mark.parametrize(
+    ("sent", "polls"),
+    [
+        ("ab", [make_poll(1, A, B)]),
+        ("aba", [make_poll(1, A, B)]),  # the first send of a explains its record
+        ("ab", [make_poll(1, (2, "a")), make_poll(2, A, B)]),  # a is duplicated, and its first copy in order
+    ],
+)
+def test_sends_without_offsets_are_in_order_if_a_record_fits_each(sent: str, polls: list[Any]) -> None:
+    history = build_sequential(*((0, "send", value, "OK") for value in sent), *polls)
+    assert verify(history, consistency=["in-order"]).verdict is Verdict.HOLDS
+
+
 def test_assign_and_subscribe_reset_the_position() -> None:
     again = [make_poll(1, A, B), make_poll(1, A)]
     assert not verify(build_sequential(*SENT, *again))

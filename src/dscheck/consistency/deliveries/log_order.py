@@ -6,10 +6,18 @@ below is one record, whose `key` is its partition and whose `row` is its operati
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 
-from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, OffsetIndex, format_offset
+from dscheck.consistency.deliveries.indexed_log import (
+    IndexedLog,
+    Occurrence,
+    OffsetIndex,
+    format_offset,
+    identify,
+)
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.histories.history import OK
 
 
 def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
@@ -38,11 +46,12 @@ def find_nonmonotonic_sends(log: IndexedLog, *, per_process: bool) -> Iterator[O
     history = log.history
     if not history.ordered_in_time:
         return
+    sends, polls = _locate_successful_sends(log)
     greatest: dict[str, LogRecord] = {}  # by partition, the completed send with the greatest offset
     latest: dict[tuple[int, str], LogRecord] = {}  # by sender and partition
-    by_completion = iter(sorted(log.acknowledged, key=lambda send: history.returned[send.row]))
+    by_completion = iter(sorted(sends, key=lambda send: history.returned[send.row]))
     completed = next(by_completion, None)
-    for send in log.acknowledged:
+    for send in sends:
         while completed is not None and history.returned[completed.row] < history.invoked[send.row]:
             greatest[completed.key] = max(greatest.get(completed.key, completed), completed, key=get_offset)
             completed = next(by_completion, None)
@@ -55,8 +64,35 @@ def find_nonmonotonic_sends(log: IndexedLog, *, per_process: bool) -> Iterator[O
                     f"{log.format_send(before)}, but {log.format_client(send)} later sent "
                     f"{log.format_value(send)} to offset {send.offset}"
                 )
-                yield Occurrence("nonmonotonic-send", sentence, (before, send))
+                evidence = [polls[record] for record in (before, send) if record in polls]
+                yield Occurrence("nonmonotonic-send", sentence, (before, send, *evidence))
         latest[sender, send.key] = send
+
+
+def _locate_successful_sends(log: IndexedLog) -> tuple[list[LogRecord], dict[LogRecord, LogRecord]]:
+    """Return the successful sends whose offsets are known, and the poll of each that returned no offset.
+
+    After `send(a) -> OK`, `poll() -> [[3, a]]` shows that the send has the offset 3, unless a was sent again
+    or was also polled from another offset.
+    """
+    successful = [send for send in log.sent if log.history.outcome[send.row] == OK]
+    if len(successful) == len(log.acknowledged):
+        return successful, {}
+    polls_by_offset = defaultdict[tuple[str, int], dict[int, LogRecord]](dict)  # for each message
+    for poll in log.polled:
+        if poll.offset is not None:
+            polls_by_offset[identify(poll)].setdefault(poll.offset, poll)
+    sends, polls = [], {}
+    for send in successful:
+        message = identify(send)
+        if send.offset is not None:
+            sends.append(send)
+        elif log.send_counts[message] == 1 and len(polls_by_offset[message]) == 1:
+            [poll] = polls_by_offset[message].values()
+            located = send._replace(offset=poll.offset)
+            sends.append(located)
+            polls[located] = poll
+    return sends, polls
 
 
 def find_nonconsecutive_polls(log: IndexedLog) -> Iterator[Occurrence]:
