@@ -73,17 +73,17 @@ def with_property(
 
 
 @pytest.mark.slow
-@settings(RELAXED, max_examples=scale_count(400))
+@pytest.mark.parametrize("kind", FIXED_FORMS)
+@settings(RELAXED, max_examples=scale_count(400 // len(FIXED_FORMS)))
 @given(
     programs(),
-    st.sampled_from(FIXED_FORMS),
     terms(Truth, 1) | conditions(),
     terms(Truth, 1),
     FAIRNESS,
     st.sampled_from((None, None, 2, 4)),
 )
 def test_engines_and_oracle_agree(
-    program: Program, kind: str, goal: Truth, cause: Truth, fair: dict[str, Any], depth: int | None
+    kind: str, program: Program, goal: Truth, cause: Truth, fair: dict[str, Any], depth: int | None
 ) -> None:
     quiet = replace(program, unsafe=NEVER, deadlock=False, allowed=None, monitored=None)
     model = with_property(quiet, kind, goal, cause, fair)
