@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -17,6 +18,7 @@ from differential.terms import Truth
 from differential.test_liveness import FAIRNESS, with_property
 from dscheck import Verdict, explore, var, view
 from dscheck.checker.notation.variables import variables_of
+from dscheck.checker.search.reduction import view_audit
 from oracle import search
 from oracle.liveness import build_graph, verdict
 from sampling import scale_count
@@ -42,7 +44,16 @@ def with_hidden_counter(base: type[Machine], counted: frozenset[str]) -> type[Ma
     return Viewed
 
 
+@pytest.fixture(scope="module")
+def short_audit() -> Iterator[None]:
+    """The counter never ends, so the audit runs to its limits. Those of `--audit all` can take minutes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(view_audit, "_THOROUGH_FACTOR", 1)
+        yield
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("short_audit")
 @settings(RELAXED, max_examples=scale_count(20), derandomize=True)
 @given(
     programs(),
