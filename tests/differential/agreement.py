@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable
 from typing import Any
@@ -16,10 +17,15 @@ DIRECT_MODES: tuple[Direct, ...] = ("off", "on", "auto")
 
 
 def compare(
-    model: Model, *, states: int, deadlock: bool = False, direct: Iterable[Direct] = DIRECT_MODES
+    model: Model,
+    *,
+    states: int,
+    deadlock: bool = False,
+    direct: Iterable[Direct] = DIRECT_MODES,
+    max_transitions: float = math.inf,
 ) -> OracleResult:
     """Search with both, to the depth at which the oracle has found `states` states."""
-    expected = search(model, states=states, deadlock=deadlock)
+    expected = search(model, states=states, deadlock=deadlock, max_transitions=max_transitions)
     depth = len(expected.levels) - 1 if expected.frontier else None
     liveness = set() if expected.findings else liveness_verdicts(model, depth, expected)
     for mode in direct:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
@@ -55,21 +56,30 @@ class OracleResult:
         return {(f.kind, f.name) for f in self.findings if f.depth == self.depth_of_finding}
 
 
+class TooManyTransitionsError(Exception):
+    """The search has exceeded its `max_transitions`."""
+
+
 def search(
-    model: Model, *, depth: int | None = None, states: int | None = None, deadlock: bool = False
+    model: Model,
+    *,
+    depth: int | None = None,
+    states: int | None = None,
+    deadlock: bool = False,
+    max_transitions: float = math.inf,
 ) -> OracleResult:
     """Visit every reachable state, up to `depth` or, level by level, until `states` have been found.
 
     A finding ends the search, too.
     """
-    return Search(model, deadlock).run(depth, states)
+    return Search(model, deadlock, max_transitions).run(depth, states)
 
 
 class Search:
     """One search, with its visited states and its result so far."""
 
-    def __init__(self, model: Model, deadlock: bool):
-        self.model, self.deadlock = model, deadlock
+    def __init__(self, model: Model, deadlock: bool, max_transitions: float = math.inf):
+        self.model, self.deadlock, self.max_transitions = model, deadlock, max_transitions
         self.refinements = [Refinement(model, declared) for declared in model.declared("refines")]
         step_properties = model.declared("every_step")
         self.step_properties = [
@@ -137,6 +147,8 @@ class Search:
                 self.add_finding("fault", step.name, depth)
                 continue
             self.result.transitions += 1
+            if self.result.transitions > self.max_transitions:
+                raise TooManyTransitionsError
             self.result.taken[step.name] += 1
             for refinement in self.refinements:
                 mapped = partial(refinement.allows, state, step.after)

@@ -71,12 +71,23 @@ def batch_deliveries(state: State) -> Iterator[Step]:
     for declared, node in product(state.model.declared("receive"), state.model.layout.nodes):
         available = [m for m in ready if m.dst is node and state.model.handler(m) is declared]
         for size in range(1, len(available) + 1) if declared.takes_several else ():
-            batches = combinations(sorted(available, key=order), size)
-            for batch in {identity(event): event for event in batches}.values():  # copies are interchangeable
+            for batch in distinct_batches(sorted(available, key=order), size):
                 removes = state.network.kind != "persistent"
                 rest = reduce(Network.without, batch, state.network) if removes else state.network
                 for step in run_method(declared.name, state, rest, declared.function, node, batch):
                     yield with_fairness(step, declared, *((message,) for message in batch))
+
+
+def distinct_batches(messages: list[Message], size: int) -> Iterator[tuple[Message, ...]]:
+    """Yield each combination of `size` messages once. Copies are interchangeable: a, a, b gives aa and ab."""
+    if size == 0:
+        yield ()
+        return
+    tried = set()
+    for index, first in enumerate(messages[: len(messages) - size + 1]):
+        if identity(first) not in tried:
+            tried.add(identity(first))
+            yield from ((first, *rest) for rest in distinct_batches(messages[index + 1 :], size - 1))
 
 
 def with_fairness(step: Step, declared: Declared, *events: tuple[object, ...]) -> Step:
