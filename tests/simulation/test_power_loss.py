@@ -204,6 +204,48 @@ while True:
 """
 
 
+SYNCED_FILE = """
+file = os.open("a", os.O_CREAT | os.O_RDWR)
+os.write(file, b"x" * 4000)
+os.fsync(file)
+"""
+
+
+@pytest.mark.parametrize(
+    ("code", "is_at_risk"),
+    [
+        ("print()", False),
+        ("os.write(file, b'y'); print()", True),
+        ("os.write(file, b'y'); print(file=sys.stderr)", False),
+        ("os.write(file, b'y'); os.fsync(file); print()", False),
+        ("os.rename('a', 'b'); print()", True),
+        ("os.write(os.open('b', os.O_CREAT | os.O_RDWR | os.O_SYNC), b'y' * 5000); print()", False),
+        ("os.write(file, b'y' * 96)", False),
+        ("os.write(file, b'y' * 97)", True),
+        ("os.pwrite(file, b'yy', 510)", False),
+        ("os.pwrite(file, b'yy', 511)", True),
+    ],
+)
+def test_data_is_at_risk_at_output_before_a_sync_and_at_a_write_that_can_be_torn(code, is_at_risk):
+    with open_host(python(SYNCED_FILE + code)) as host, closing(host.create_machine()) as machine:
+        machine.start(1)
+        turn = machine.run(0, FOREVER)
+        assert (turn.exit_status, turn.has_data_at_risk) == (0, is_at_risk)
+
+
+def test_a_turn_can_end_between_a_write_that_can_be_torn_and_its_sync():
+    lengths = set()
+    with open_host(python(SYNCED_FILE + "os.write(file, b'y' * 200); os.fsync(file)")) as host:
+        for seed in range(12):
+            with closing(host.create_machine()) as machine:
+                machine.stops_at_tearable_write = True
+                machine.start(1)
+                assert machine.run(0, FOREVER).exit_status is None
+                machine.lose_power(seed)
+                lengths.add(len(machine.read_files()["data/a"]))
+    assert {4000, 4096} <= lengths
+
+
 @pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("pragma", "is_safe"),

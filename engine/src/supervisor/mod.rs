@@ -96,11 +96,16 @@ pub struct Supervisor {
     exit_status: Option<i32>,
     /// Whether the current turn ends at the first change of a file, because a fault is waiting for one.
     stop_at_file_change: bool,
+    /// Whether it ends at the first write that a power loss could tear.
+    stop_at_tearable_write: bool,
     /// Whether the program has changed a file in the current turn. `turns` reports this and the next field to
     /// the simulation, whose faults can wait for such events.
     has_changed_file: bool,
     /// Whether one of the turn's changes renamed, linked or deleted a file.
     has_renamed_file: bool,
+    /// Whether a power loss could have done harm in the current turn: the program made a write that can be
+    /// torn, or it wrote output while a change of its files was not durable.
+    has_data_at_risk: bool,
 }
 
 impl Supervisor {
@@ -124,8 +129,10 @@ impl Supervisor {
             roots: Vec::new(),
             exit_status: None,
             stop_at_file_change: false,
+            stop_at_tearable_write: false,
             has_changed_file: false,
             has_renamed_file: false,
+            has_data_at_risk: false,
         })
     }
 

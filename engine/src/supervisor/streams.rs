@@ -121,11 +121,16 @@ impl Streams {
         self.stdout.is(file) || self.stderr.is(file)
     }
 
+    /// Returns whether writes to this file are messages, and not a part of the log.
+    pub fn is_output(&self, file: &Metadata) -> bool {
+        self.stdout.is(file) && !self.logs_output
+    }
+
     /// Records a write to standard output or standard error.
     pub fn capture(&mut self, file: &Metadata, time: Time, data: Vec<u8>) {
         self.turn_bytes += data.len();
         self.must_end_turn |= self.turn_bytes > MAX_TURN_BYTES;
-        if self.stdout.is(file) && !self.logs_output {
+        if self.is_output(file) {
             self.must_end_turn |= self.stop_at_output && data.contains(&b'\n');
             self.has_output = true;
             self.output.push((time, data));

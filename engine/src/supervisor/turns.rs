@@ -7,9 +7,11 @@
 //! The layouts are these, with the sizes in bytes. Numbers are little-endian, and `NEVER` stands for none.
 //!
 //! ```text
-//! request  TAG, stop_at_output (1), stop_at_file_change (1), now (8), until (8), clock_offset (8), input
+//! request  TAG, stop_at_output (1), stop_at_file_change (1), stop_at_tearable_write (1),
+//!          now (8), until (8), clock_offset (8), input
 //! reply    TAG, time (8), wake time (8), exit status (8), has changed a file (1), has renamed one (1),
-//!          has caveats (1), and for each write: is to the log (1), time (8), size (8), data
+//!          has data at risk (1), has caveats (1),
+//!          and for each write: is to the log (1), time (8), size (8), data
 //! ```
 //!
 //! In the reply, `time` is the program's clock after the turn, and the *wake time* is when it has work again
@@ -36,16 +38,19 @@ struct Request<'a> {
     until: Time,
     /// How far a fault has moved the wall clock.
     clock_offset: Time,
-    /// These two end the turn early, so that a fault can begin directly after such an event.
+    /// These three end the turn early, so that a fault can begin directly after such an event.
     stop_at_output: bool,
     stop_at_file_change: bool,
+    stop_at_tearable_write: bool,
     input: &'a [u8],
 }
 
 impl Request<'_> {
     /// Returns `None` for a message of another kind.
     fn parse(message: &[u8]) -> Option<Request<'_>> {
-        let [TAG, stop_at_output, stop_at_file_change, rest @ ..] = message else { return None };
+        let [TAG, stop_at_output, stop_at_file_change, stop_at_tearable_write, rest @ ..] = message else {
+            return None;
+        };
         let (now, rest) = rest.split_first_chunk()?;
         let (until, rest) = rest.split_first_chunk()?;
         let (clock_offset, input) = rest.split_first_chunk()?;
@@ -55,6 +60,7 @@ impl Request<'_> {
             clock_offset: Time::from_le_bytes(*clock_offset),
             stop_at_output: *stop_at_output != 0,
             stop_at_file_change: *stop_at_file_change != 0,
+            stop_at_tearable_write: *stop_at_tearable_write != 0,
             input,
         })
     }
@@ -94,6 +100,7 @@ impl Supervisor {
         let input = if self.network.is_some() { &[] } else { request.input };
         self.streams.begin_turn(input, request.stop_at_output);
         self.stop_at_file_change = request.stop_at_file_change;
+        self.stop_at_tearable_write = request.stop_at_tearable_write;
         self.schedule.begin_turn(request.now); // seeds the random scheduling of threads
         self.run_threads(request.until)
     }
@@ -105,6 +112,7 @@ impl Supervisor {
         reply.extend(self.exit_status.map_or(NEVER, i64::from).to_le_bytes());
         reply.push(std::mem::take(&mut self.has_changed_file).into());
         reply.push(std::mem::take(&mut self.has_renamed_file).into());
+        reply.push(std::mem::take(&mut self.has_data_at_risk).into());
         reply.push((self.caveats != Caveats::default()).into());
         let (output, log) = self.streams.take_chunks();
         for (is_log, chunks) in [(false, output), (true, log)] {

@@ -59,6 +59,7 @@ impl Supervisor {
             let data = read_buffers(call);
             let size = data.len() as i64;
             self.streams.capture(&metadata, self.clock.now(), data);
+            self.has_data_at_risk |= self.streams.is_output(&metadata) && self.disk.has_unsynced_change();
             return Ok(Action::Return(size));
         }
         // These flags make a write durable at once. The simulated disk then treats the whole file as one that

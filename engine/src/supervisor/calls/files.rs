@@ -121,7 +121,13 @@ impl Supervisor {
                 }
                 _ => os::seek(&file, 0, libc::SEEK_CUR),
             };
-            self.disk.note_write(&metadata, end.map(|end| end.saturating_sub(count)..end));
+            let bytes = end.map(|end| end.saturating_sub(count)..end);
+            // The turn may end here, so that the simulation can cut the power before the write is synced.
+            if bytes.as_ref().is_some_and(|bytes| self.disk.can_tear(&metadata, bytes)) {
+                self.has_data_at_risk = true;
+                self.streams.must_end_turn |= self.stop_at_tearable_write;
+            }
+            self.disk.note_write(&metadata, bytes);
         }
         self.note_change(&file);
         Ok(Action::Done)

@@ -23,7 +23,7 @@ use crate::util::random::Random;
 /// The unit in which a file system allocates space.
 pub const BLOCK: u64 = 4096;
 /// The unit that a disk writes atomically.
-const SECTOR: usize = 512;
+pub const SECTOR: usize = 512;
 
 #[derive(Clone, Default, PartialEq)]
 pub struct Content {

@@ -37,6 +37,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use content::{BLOCK, SECTOR};
 use versions::{SharedVersions, Snapshot, Versions};
 
 /// Older changes are committed without a sync, as a real journal's are after some seconds.
@@ -138,6 +139,7 @@ impl Disk {
     /// write-through file is also a sync, and so commits the journal.
     pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<Range<u64>>) {
         if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().write_sequence = Some(self.last_sequence);
             match bytes {
                 Some(bytes) => versions.borrow_mut().note_write(bytes),
                 None => versions.borrow_mut().has_unknown_change = true,
@@ -146,6 +148,21 @@ impl Disk {
         if self.write_through.contains(&identify(metadata)) {
             self.commit_journal();
         }
+    }
+
+    /// Returns whether a power loss could keep only a part of these bytes, which were just written.
+    pub fn can_tear(&self, metadata: &Metadata, bytes: &Range<u64>) -> bool {
+        let id = identify(metadata);
+        let is_append = bytes.end == metadata.len();
+        let atomic_size = if is_append { BLOCK } else { SECTOR as u64 };
+        let has_inner_boundary = (bytes.start + 1).next_multiple_of(atomic_size) < bytes.end;
+        has_inner_boundary && self.files.contains_key(&id) && !self.write_through.contains(&id)
+    }
+
+    /// Returns whether a power loss could take back some change. Changes through a mapping are not noticed.
+    pub fn has_unsynced_change(&self) -> bool {
+        let mut files = self.files.iter().filter(|(id, _)| !self.write_through.contains(id));
+        !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
     }
 
     /// Adds a change of a file's length to the journal, with the content that the file has now.
@@ -163,7 +180,7 @@ impl Disk {
 
     /// Describes a rename that is about to happen. Returns `None` if it could not be undone.
     ///
-    /// To undo a rename that overwrites a file, `undo_rename` creates that file anew from its durable
+    /// To undo a rename that overwrites a file, `undo_rename` recreates that file from its durable
     /// content. That is faithful only for a readable regular file with no other hard link.
     pub fn prepare_rename(&mut self, from: PathBuf, to: PathBuf) -> Option<Change> {
         let replaced = match to.symlink_metadata() {

@@ -32,6 +32,8 @@ pub struct Versions {
     pub durable: Rc<Content>,
     /// The sequence number of the snapshot from which that came.
     durable_sequence: u64,
+    /// The last sequence number that had been given out at the file's last write; `None` if it has had none.
+    pub write_sequence: Option<u64>,
     /// The content when it was last read.
     latest: Rc<Content>,
     /// The blocks that were written since then. A sync reads only these and the file's new end.
@@ -50,6 +52,11 @@ impl Versions {
         let mut versions = Versions { may_be_mapped, ..Versions::default() };
         versions.durable = versions.read(file)?;
         Ok(Rc::new(RefCell::new(versions)))
+    }
+
+    /// Returns whether the file was written after the snapshot that is durable.
+    pub fn has_unsynced_write(&self) -> bool {
+        self.write_sequence.is_some_and(|sequence| sequence >= self.durable_sequence)
     }
 
     pub fn note_write(&mut self, bytes: Range<u64>) {

@@ -44,6 +44,8 @@ class Turn(NamedTuple):
     has_changed_file: bool = False
     has_renamed_file: bool = False
     """Whether one of the changes renamed, linked or deleted a file."""
+    has_data_at_risk: bool = False
+    """Whether it wrote output while it had unsynced changes of files, or made a write that can be torn."""
 
 
 @dataclass(slots=True)
@@ -83,6 +85,8 @@ class Machine(ABC):
         self.caveats = Caveats()
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
+        self.stops_at_tearable_write = False
+        """Whether a turn ends after a write that can be torn, so that a power loss can precede its sync."""
 
     @abstractmethod
     def start(self, seed: int) -> None:

@@ -56,13 +56,13 @@ _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be
 # The messages of a turn, as in the engine's `supervisor/turns.rs`. Input or chunks follow the fixed fields.
 # The first byte (`x`) is the tag 0, with which no message of `marshal` begins.
 _TURN_TAG: Final = b"\0"
-_TURN_REQUEST: Final = Struct("<x??qqq")
-"""The tag, `stop_at_output`, `stop_at_file_change`, `now`, `until`, and the offset of the clock."""
-_TURN_REPLY: Final = Struct("<xqqq???")
-"""The tag, the time at the end of the turn, the wake time, the exit status, and three flags.
+_TURN_REQUEST: Final = Struct("<x???qqq")
+"""The tag, three flags that end the turn early, `now`, `until`, and the offset of the clock."""
+_TURN_REPLY: Final = Struct("<xqqq????")
+"""The tag, the time at the end of the turn, the wake time, the exit status, and four flags.
 
-The *wake time* is when the program needs its next turn, if no input arrives before. The flags say whether it
-changed a file, whether it renamed, linked or deleted one, and whether there are caveats to fetch.
+The *wake time* is when the program needs its next turn, if no input arrives before. The first three flags are
+the last fields of `Turn`, and the fourth says whether there are caveats to fetch.
 """
 _CHUNK_HEAD: Final = Struct("<?qQ")
 """The head of a *chunk*, one write of output: whether it went to standard error, its time, and its size."""
@@ -220,11 +220,12 @@ class SupervisedMachine(Machine):
         The flags end the turn early, at output or at a change of a file. The inherited `clock_offset` is
         added to the program's wall clock.
         """
-        head = _TURN_REQUEST.pack(stop_at_output, stop_at_file_change, now, until, self.clock_offset)
+        stops = stop_at_output, stop_at_file_change, self.stops_at_tearable_write
+        head = _TURN_REQUEST.pack(*stops, now, until, self.clock_offset)
         reply = self._exchange(head + data)
         if not reply.startswith(_TURN_TAG):
             _decode_reply("run a node", reply)  # it is an error
-        time, wake_time, status, has_changed, has_renamed, has_caveats = _TURN_REPLY.unpack_from(reply)
+        time, wake_time, status, *flags, has_caveats = _TURN_REPLY.unpack_from(reply)
         output: list[Chunk] = []
         log: list[Chunk] = []
         end = _TURN_REPLY.size
@@ -238,7 +239,7 @@ class SupervisedMachine(Machine):
         if has_caveats:
             self.caveats.update(Caveats(*self._request("run a node", ("take_caveats", ()))))
         wake_time, status = None if wake_time == _NONE else wake_time, None if status == _NONE else status
-        return Turn(time, wake_time, output, log, status, has_changed, has_renamed)
+        return Turn(time, wake_time, output, log, status, *flags)
 
     def set_paused(self, is_paused: bool) -> None:
         """Do nothing: the program runs only during a turn."""
