@@ -125,6 +125,25 @@ def test_sends_without_offsets_are_in_order_if_a_record_fits_each(sent: str, pol
     assert verify(history, consistency=["in-order"]).verdict is Verdict.HOLDS
 
 
+@pytest.mark.parametrize(("unknown", "verdict"), [("a", Verdict.VIOLATED), ("b", Verdict.HOLDS)])
+def test_a_send_with_an_unknown_outcome_may_be_stored_late_but_not_early(
+    unknown: str, verdict: Verdict
+) -> None:
+    builder = Builder()
+    for process, (value, offset) in enumerate([("b", 1), ("a", 0)]):
+        row = builder.invoke(process, "send", value)
+        if value != unknown:
+            builder.respond(row, offset)
+    builder.respond(builder.invoke(2, "poll", None), [A, B])
+    assert verify(builder.build(), consistency=["in-order"]).verdict is verdict
+
+
+def test_the_first_copy_of_a_duplicated_send_must_be_in_order() -> None:
+    sends = ((0, "send", "b", "OK"), (0, "send", "a", "OK"))
+    history = build_sequential(*sends, make_poll(1, A, B, (2, "a")))
+    assert verify(history, consistency=["in-order"]).verdict is Verdict.VIOLATED
+
+
 def test_assign_and_subscribe_reset_the_position() -> None:
     again = [make_poll(1, A, B), make_poll(1, A)]
     assert not verify(build_sequential(*SENT, *again))

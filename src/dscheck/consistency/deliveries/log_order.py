@@ -6,7 +6,6 @@ below is one record, whose `key` is its partition and whose `row` is its operati
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator
 
 from dscheck.consistency.deliveries.indexed_log import (
@@ -17,7 +16,7 @@ from dscheck.consistency.deliveries.indexed_log import (
     identify,
 )
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
-from dscheck.histories.history import OK
+from dscheck.histories.history import FAIL, OK
 
 
 def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
@@ -46,7 +45,7 @@ def find_nonmonotonic_sends(log: IndexedLog, *, per_process: bool) -> Iterator[O
     history = log.history
     if not history.ordered_in_time:
         return
-    sends, polls = _locate_successful_sends(log)
+    sends, polls = _locate_sends(log)
     greatest: dict[str, LogRecord] = {}  # by partition, the completed send with the greatest offset
     latest: dict[tuple[int, str], LogRecord] = {}  # by sender and partition
     by_completion = iter(sorted(sends, key=lambda send: history.returned[send.row]))
@@ -66,32 +65,32 @@ def find_nonmonotonic_sends(log: IndexedLog, *, per_process: bool) -> Iterator[O
                 )
                 evidence = [polls[record] for record in (before, send) if record in polls]
                 yield Occurrence("nonmonotonic-send", sentence, (before, send, *evidence))
-        latest[sender, send.key] = send
+        if history.outcome[send.row] == OK:  # any other may take effect after later sends
+            latest[sender, send.key] = send
 
 
-def _locate_successful_sends(log: IndexedLog) -> tuple[list[LogRecord], dict[LogRecord, LogRecord]]:
-    """Return the successful sends whose offsets are known, and the poll of each that returned no offset.
+def _locate_sends(log: IndexedLog) -> tuple[list[LogRecord], dict[LogRecord, LogRecord]]:
+    """Return the sends whose offsets are known, and the poll of each that returned no offset.
 
-    After `send(a) -> OK`, `poll() -> [[3, a]]` shows that the send has the offset 3, unless a was sent again
-    or was also polled from another offset.
+    After `send(a) -> OK`, or such a send with an unknown outcome, `poll() -> [[3, a]]` shows that the send
+    has the offset 3, unless a was sent again. If the log has several copies of a, the first counts.
     """
-    successful = [send for send in log.sent if log.history.outcome[send.row] == OK]
-    if len(successful) == len(log.acknowledged):
-        return successful, {}
-    polls_by_offset = defaultdict[tuple[str, int], dict[int, LogRecord]](dict)  # for each message
+    if len(log.acknowledged) == len(log.sent):
+        return log.acknowledged, {}
+    first_polls: dict[tuple[str, int], LogRecord] = {}  # for each message, a poll of its lowest offset
     for poll in log.polled:
         if poll.offset is not None:
-            polls_by_offset[identify(poll)].setdefault(poll.offset, poll)
+            message = identify(poll)
+            first_polls[message] = min(first_polls.get(message, poll), poll, key=get_offset)
     sends, polls = [], {}
-    for send in successful:
-        message = identify(send)
-        if send.offset is not None:
+    for send in log.sent:
+        message, outcome = identify(send), log.history.outcome[send.row]
+        if outcome == OK and send.offset is not None:
             sends.append(send)
-        elif log.send_counts[message] == 1 and len(polls_by_offset[message]) == 1:
-            [poll] = polls_by_offset[message].values()
-            located = send._replace(offset=poll.offset)
+        elif outcome != FAIL and log.send_counts[message] == 1 and message in first_polls:
+            located = send._replace(offset=first_polls[message].offset)
             sends.append(located)
-            polls[located] = poll
+            polls[located] = first_polls[message]
     return sends, polls
 
 
