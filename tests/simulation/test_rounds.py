@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any
@@ -85,18 +86,20 @@ def test_the_kind_of_a_message_has_its_booleans_and_empty_lists() -> None:
     assert classify_message({"type": ["any", "JSON"], "count": 1}) == "['any', 'JSON']"
 
 
-def test_only_the_broadcast_of_another_type_is_new() -> None:
+def test_a_broadcast_is_new_if_its_sender_begins_to_send_the_most_common_type() -> None:
     traffic = Traffic(("n0", "n1", "n2"))
 
     def send(time: int, receivers: str, kind: str) -> bool:
-        messages = (Message("n0", name, b"", time * SECOND, kind=kind) for name in receivers.split())
+        messages = (Message("n0", name, b"", time * 100 * MS, kind=kind) for name in receivers.split())
         return sum(traffic.add(message).is_new_broadcast for message in messages) == 1
 
-    assert send(0, "n1 n2", "prepare")
-    assert not send(1, "n1 n2", "prepare again=true")
-    assert not send(2, "n1 n1", "forward")
-    assert not send(3, "n2", "forward")
-    assert send(4, "n1 n2", "accept")
+    assert send(0, "n1 n2", "heartbeat")
+    assert not send(1, "n1 n2", "heartbeat again=true")
+    assert not send(2, "n1 n2", "campaign")
+    assert not send(3, "n1 n1", "heartbeat")
+    assert not send(4, "n2", "heartbeat")
+    assert send(5, "n1 n2", "heartbeat")
+    assert send(20, "n1 n2", "heartbeat")
 
 
 def test_rounds_isolate_one_new_leader_after_another_and_call_it_first() -> None:
@@ -119,6 +122,72 @@ def test_restarts_wait_for_events_that_the_node_has_and_keep_to_their_budget() -
     faults = list_faults(run_seed(Echo, 2, rule, nodes=1))
     assert 7 <= sum(step.trigger == "reply" for step in faults) <= len(faults) <= 14
     assert {step.trigger for step in faults} <= {"time", "reply"}
+
+
+def test_calls_reach_the_target_before_and_after_its_fault() -> None:
+    run = run_seed(Echo, 1, FaultRule((Action("partition"),), 100 * MS, calls=2), rate=2, drawn=("rate",))
+    *calls, _ = (step for step in run.plan.steps if isinstance(step, CallStep))
+    nearest = [min(list_faults(run), key=lambda fault: abs(fault.time - call.time)) for call in calls]
+    assert all((call.node,) == fault.nodes for call, fault in zip(calls, nearest, strict=True))
+    assert {call.time > fault.time for call, fault in zip(calls, nearest, strict=True)} == {False, True}
+
+
+@pytest.mark.parametrize(("drawn", "keeps_rate"), [(("rate",), False), (("duration",), True)])
+def test_rounds_keep_a_rate_that_the_user_gave(drawn: tuple[str, ...], keeps_rate: bool) -> None:
+    run = run_seed(Echo, 1, FaultRule((Action("partition"),), 100 * MS, calls=2), rate=2, drawn=drawn)
+    planned = {step.number: step.time for step in draw_plan(run.settings, 1).steps}
+    advances = [planned[step.number] - step.time for step in run.plan.steps if isinstance(step, CallStep)]
+    assert (max(advances) <= 1.1 * SECOND) == keeps_rate
+
+
+def test_a_round_gives_each_callee_a_call_at_the_same_moment() -> None:
+    run = run_seed(Echo, 1, FaultRule((Action("delay"),), 100 * MS, callees=("n0", "n2")), drawn=("rate",))
+    counts = Counter((step.time, step.node) for step in run.plan.steps if isinstance(step, CallStep))
+    pairs = [time for time, node in counts if node == "n0" and counts[time, "n0"] == counts[time, "n2"] == 1]
+    assert len(pairs) > 40
+
+
+@pytest.mark.parametrize("is_at_risk", [False, True])
+def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk: bool, monkeypatch) -> None:
+    take_turn = FakeMachine.run
+
+    def report_risk(machine: FakeMachine, *arguments: Any, **stops: bool) -> Turn:
+        turn = take_turn(machine, *arguments, **stops)
+        return turn._replace(has_data_at_risk=is_at_risk and machine.name == "n1" and bool(turn.output))
+
+    monkeypatch.setattr(FakeMachine, "run", report_risk)
+    rule = FaultRule((Action("power", duration=MS),), None, "risk")
+    run = run_seed(Echo, 1, rule, faults=("power",), duration=2 * SECOND)
+    replies = [message.sent for message in run.messages if message.kind == "echo_ok"]
+    assert {fault.nodes for fault in run.faults} == ({("n1",)} if is_at_risk else set())
+    assert all(any(abs(fault.begin - time) < MS / 10 for time in replies) for fault in run.faults)
+
+
+@pytest.mark.parametrize(
+    ("fault", "revision", "stops"), [("power:all", 3, True), ("kill", 3, False), ("power", 2, False)]
+)
+def test_only_new_plans_with_power_losses_stop_at_tearable_writes(fault, revision, stops) -> None:
+    host = FakeHost(Echo)
+    host.run(faults=(fault,), revision=revision)
+    assert {machine.stops_at_tearable_write for machine in host.machines} == {stops}
+
+
+def test_one_style_ends_with_a_restart_of_all_nodes_just_before_the_last_call() -> None:
+    run = run_seed(Elects, 1, faults=("partition", "kill"), duration=2 * SECOND)
+    [restart] = [step for step in list_faults(run) if step.kind == "kill"]
+    last_call = max(step.time for step in run.plan.steps if isinstance(step, CallStep))
+    assert restart.nodes == ("n0", "n1", "n2")
+    assert abs(last_call - restart.time) < 10 * MS
+    assert execute(FakeHost(Elects), find_workload("echo"), run.settings, run.plan).digest == run.digest
+
+
+def test_a_single_node_gets_no_style_for_leaders() -> None:
+    def list_styles(nodes: int) -> set[str]:
+        settings = Settings(nodes=nodes, faults=("kill",))
+        return {choose_style(settings, seed).draw_rules.__name__ for seed in range(20)}
+
+    assert "_change_leaders" in list_styles(3)
+    assert list_styles(1) == {"_mix", "_contend", "_crash_during_work"}
 
 
 def test_a_clock_may_return_to_the_time_of_an_earlier_call() -> None:
@@ -201,9 +270,11 @@ def test_the_stored_plan_gives_each_machine_the_same_turns(
 ) -> None:
     turns, take_turn = [], FakeMachine.run
 
-    def record_turn(machine: FakeMachine, *arguments: Any, **stops: bool) -> Turn:
-        turns.append((arguments, stops, machine.clock_offset))
-        return take_turn(machine, *arguments, **stops)
+    def record_turn(machine: FakeMachine, now: int, until: int, data: bytes, **stops: bool) -> Turn:
+        """The program has work for 3 ms, so an earlier `until` would change what it does."""
+        end = min(until, now + 3 * MS)
+        turns.append((now, end, data, stops, machine.clock_offset))
+        return take_turn(machine, now, until, data, **stops)._replace(time=end, has_data_at_risk=bool(data))
 
     monkeypatch.setattr(FakeMachine, "run", record_turn)
     run = run_seed(program, seed, faults=FAULT_KINDS, duration=4 * SECOND)

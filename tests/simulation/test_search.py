@@ -239,5 +239,5 @@ def test_an_interpreter_gets_fewer_restarts(tmp_path: Path) -> None:
     (tmp_path / "node").write_bytes(b"\x7fELF")
     commands = [("script",), ("node", "main.js"), (sys.executable, "-m", "node"), ("node", "-v")]
     assert [Program(command, {}).is_interpreted for command in commands] == [True, True, True, False]
-    [fast], [slow] = (draw_rules(replace(SMALL, starts_slowly=value), 1) for value in (False, True))
+    fast, slow = (draw_rules(replace(SMALL, starts_slowly=value), 1)[0] for value in (False, True))
     assert 0 < slow.restarts < fast.restarts

@@ -66,7 +66,7 @@ def test_the_bugs_cover_all_workloads_and_faults() -> None:
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("bug", ["no_fsync", "lost_update", "no_read_locks"])
+@pytest.mark.parametrize("bug", ["no_fsync", "lost_update", "no_read_locks", "torn_record_not_dropped"])
 def test_only_the_twin_with_the_bug_fails(bug: str, node: section.Node, dscheck: CommandLine) -> None:
     """These bugs show in so many runs that the test does not depend on the seeds, or on Go's version."""
     buggy, correct = section.simulate_pair(dscheck, node, bug, 0, quick=True)

@@ -20,11 +20,11 @@ import signal
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from dscheck.common.formatting import format_duration
 from dscheck.harness.environment import Fault
-from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND, Trigger
+from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND, Trigger, get_fault_kind
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client, parse_envelope
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import OutputMeter
@@ -65,6 +65,8 @@ class Surroundings:
     meter: OutputMeter
     """Counts the bytes that the nodes write, and enforces the limit on them."""
     disk_events: list[DiskEvent] = field(default_factory=list)
+    on_data_at_risk: Callable[[str], None] = lambda _node: None
+    """Called with the name of a node after a turn in which a power loss could have done harm; see `Turn`."""
 
 
 @dataclass(slots=True)
@@ -88,13 +90,20 @@ class Process:
 class Node:
     """A node across all its restarts. `setup` has the bodies of the requests that it gets at each start."""
 
+    _can_report_risk: ClassVar = True
+    """Whether `Turn.has_data_at_risk` is a good moment for a power loss."""
+
     def __init__(
         self, name: str, machine: Machine, setup: Sequence[dict[str, Any]], surroundings: Surroundings
     ) -> None:
         self.name, self.machine, self._surroundings = name, machine, surroundings
-        machine.name, machine.revision = name, surroundings.settings.revision
+        settings = surroundings.settings
+        machine.name, machine.revision = name, settings.revision
+        has_power_losses = "power" in map(get_fault_kind, settings.faults)
+        self._reports_risk = self._can_report_risk and has_power_losses and settings.revision > 2
+        machine.stops_at_tearable_write = self._reports_risk
         self._events, self._network = surroundings.events, surroundings.network
-        self._peers = surroundings.settings.node_names
+        self._peers = settings.node_names
         self._servers = {*self._peers, *SERVICE_NAMES}
         self._random = RandomStream(surroundings.seed, f"boot {name}")
         self._power_random = RandomStream(surroundings.seed, f"power {name}")
@@ -102,12 +111,10 @@ class Node:
         self._needed_starts = 1
         """Faults overlap, so the program starts only when each `kill` has had its `start`."""
         self._pauses = Pauses()
-        self.setup = NodeSetup(
-            name, setup, surroundings.settings, self._events, self._network, self._pauses, self.receive
-        )
+        self.setup = NodeSetup(name, setup, settings, self._events, self._network, self._pauses, self.receive)
         self._incarnation = 0
         """How often it has been killed."""
-        self._is_first_revision = surroundings.settings.revision == 1
+        self._is_first_revision = settings.revision == 1
         self._log_size = 0
         self.log = deque[Chunk]()
         """The end of its standard error."""
@@ -118,8 +125,7 @@ class Node:
         begins.
         """
         self.horizon = 0
-        """The time up to which it may have run ahead. A fault that is drawn during the run must come later.
-        """
+        """The time up to which it has run ahead. A fault that is drawn during the run must come later."""
         self.watches: list[Watch] = []
         self.seen_triggers: set[Trigger] = set()
         """The kinds of event that it has had after a setup. Only those are drawn as triggers of faults."""
@@ -247,21 +253,23 @@ class Node:
         # Stop at the next fault, but let the turn have its minimum length.
         if self.fault_times:
             until = min(until, max(self.fault_times[0], now + _MIN_LOOKAHEAD))
-        # A fault that is drawn later must not fall within this turn. A replay would know that fault in
-        # advance, and would end the turn earlier. A turn of the minimum length is the same either way.
-        if until > now + _MIN_LOOKAHEAD:
-            self.horizon = max(self.horizon, until)
         # If a fault waits for an event, the turn ends at such an event, so that the fault can follow at once.
         watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
         turn = self.machine.run(
             now, until, data, stop_at_output=bool(self.watches), stop_at_file_change=watches_files
         )
+        # A fault that is drawn later must not fall within this turn. A replay would know that fault in
+        # advance, and would end the turn earlier. A turn of the minimum length is the same either way.
+        if until > now + _MIN_LOOKAHEAD:
+            self.horizon = max(self.horizon, turn.time)
         if turn.output or turn.log:
             self._read_output(process, turn)
         if turn.has_changed_file:
             self._fire_watches(turn.time, "write")
         if turn.has_renamed_file:
             self._fire_watches(turn.time, "rename")
+        if turn.has_data_at_risk and self._reports_risk and self.is_ready:
+            self._surroundings.on_data_at_risk(self.name)
         if turn.exit_status is not None:
             process.has_exited = True
             text = f"{self.name} {_describe_exit(turn.exit_status)}"

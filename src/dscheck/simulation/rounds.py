@@ -3,24 +3,25 @@
 Take the rule "within 50 ms after a node has begun a new broadcast, and at the latest after 2 s, cut that node
 off". Each time that it fires is a *round*, and the node is the round's *target*:
 
-    0.40 s   n1 broadcasts `request_vote`
+    0.40 s   n1 begins to broadcast `append_entries`
     0.42 s   round 1: n1 is cut off
-    0.90 s   n2 broadcasts `request_vote`
+    0.90 s   n2 begins to broadcast `append_entries`
     0.91 s   round 2: n2 is cut off, and the partition of round 1 ends
     2.50 s   there was no new broadcast, so round 3 aims at the busiest node, or at a random one
 
-A round may also move the next calls forward, so that they reach the target just before its faults. Each fault
-becomes an ordinary step of the run's plan, so replay and shrinking need nothing from here.
+A round may also move the next calls forward, so that they reach the target just before or after its faults
+begin. Each fault becomes an ordinary step of the run's plan, so replay and shrinking need nothing from here.
 
 Terms:
 
 * The *plan* has the run's steps, which at first are the clients' calls, and the rules. Times are in ns.
-* A rule's *cause* is the event that starts a round: a new broadcast, a rare message, or only the passing of
-  time. The round follows after at most the rule's `lag`. If no cause occurs within about its `interval`,
-  that is its *deadline*, and a round begins anyway. Its `actions` are the faults of each round.
+* A rule's *cause* is the event that starts a round: a new broadcast, a rare message, data at risk of a power
+  loss, or only the passing of time. The round follows after at most the rule's `lag`. If no cause occurs
+  within about its `interval`, that is its *deadline*, and a round begins anyway. Its `actions` are the faults
+  of each round.
 * A message's *kind* is its *type* with its flags, such as `vote granted=true` for the type `vote`. A
-  broadcast is *new* if its type differs from that of the sender's last one. A message is an *onset* if none
-  of its sender's recent messages had its kind.
+  broadcast is *new* if it has the most common type, and its sender has not just been broadcasting that. A
+  message is an *onset* if none of its sender's recent messages had its kind.
 * The kind of a fault is its name without a variant, such as `kill` for `kill:leader`.
 * The `Nemesis` injects and heals faults, and an `Injection` is one fault that it has scheduled. The `World`
   has the nodes, the network, the settings, and the event queue with the run's clock.
@@ -34,7 +35,8 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable
 from dataclasses import replace
-from math import sqrt
+from itertools import islice
+from math import inf, sqrt
 from random import Random
 from typing import Final
 
@@ -84,11 +86,17 @@ class Rounds:
         self.traffic = Traffic(world.settings.node_names)
         self.calls = [step for step in plan.steps if isinstance(step, CallStep)]
         self.end = self.calls[-1].time
-        """The time of the last call. No round begins later."""
+        """The time of the last call."""
+        self.last_cause = self.end - _MIN_LEAD - 1
+        """The latest time at which a round can be drawn.
+
+        A round begins before the last call. At the same time, a replay would order the two differently.
+        """
         self.started = 0
         """The index of the next call to start."""
         self._runners = [_RuleRunner(self, index) for index in range(len(plan.rules))]
         world.network.on_send = self._handle_message
+        world.surroundings.on_data_at_risk = self._handle_risk
         for index, call in enumerate(self.calls):
             self.schedule(call.time, self._start, index, call)
 
@@ -100,9 +108,15 @@ class Rounds:
         self.world.events.schedule(self.origin + time, action, *arguments)
 
     def bring_calls_forward(self, count: int, node: str, time: int) -> None:
-        """Move up to `count` calls of the next second to this node and time. The plan's last call stays."""
-        for index in range(self.started, min(self.started + count, len(self.calls) - 1)):
-            if time < self.calls[index].time < time + SECOND:
+        """Move up to `count` of the next calls to this node and time. The plan's last call stays.
+
+        To keep a rate that the user gave, only the calls of the next second may then be moved.
+        """
+        limit = inf if "rate" in self.world.settings.drawn else time + SECOND
+        movable = range(self.started, len(self.calls) - 1)
+        later = (index for index in movable if time < self.calls[index].time)
+        for index in islice(later, count):
+            if self.calls[index].time < limit:
                 call = self.calls[index] = replace(self.calls[index], time=time, node=node)
                 self.schedule(time, self._start, index, call)
 
@@ -118,6 +132,10 @@ class Rounds:
         if novelty.is_new_broadcast or novelty.onsets:
             for runner in self._runners:
                 runner.handle_message(message, novelty)
+
+    def _handle_risk(self, node: str) -> None:
+        for runner in self._runners:
+            runner.handle_risk(node)
 
 
 class _RuleRunner:
@@ -136,8 +154,9 @@ class _RuleRunner:
         # A plan with a `target` repeats an earlier run until `plan.start`, and should differ from there on.
         if plan.target and self._rng.random() < 0.5:
             rounds.schedule(plan.start, self._add_round, plan.target, 0)
-        first = plan.start + int(self._rng.uniform(0.1, 1) * self._rule.interval)
-        rounds.schedule(max(plan.start, min(first, rounds.end - _MIN_LEAD)), self._handle_deadline, 0)
+        if self._rule.interval:
+            first = plan.start + int(self._rng.uniform(0.1, 1) * self._rule.interval)
+            rounds.schedule(max(plan.start, min(first, rounds.last_cause)), self._handle_deadline, 0)
 
     def handle_message(self, message: Message, novelty: Novelty) -> None:
         """Perhaps aim a round at the sender, if the message is a cause for this rule.
@@ -148,8 +167,9 @@ class _RuleRunner:
         now, rule, rng = self._rounds.now, self._rule, self._rng
         if now < self._earliest_cause or rule.sender not in ("", message.sender):
             return
-        chance = self._chances.setdefault(get_type(message), rng.choice((0.1, 0.5, 1)))
+        chance = 1.0
         if rule.cause == "message" and novelty.onsets:
+            chance = self._chances.setdefault(get_type(message), rng.choice((0.1, 0.5, 1)))
             # A kind of message with up to one onset a second is rare. For others, the chance falls quickly.
             seconds_per_onset = (1 + now / SECOND) / novelty.onsets
             chance *= min(1, seconds_per_onset) ** 2
@@ -158,6 +178,11 @@ class _RuleRunner:
         if rng.random() < chance:
             latency = max(self._world.network.latency, MILLISECOND // 2)
             self._add_round(message.sender, int(draw_log_uniform(latency, rule.lag, rng)))
+
+    def handle_risk(self, node: str) -> None:
+        """Aim a round at a node whose data is at risk, if that is this rule's cause."""
+        if self._rule.cause == "risk" and self._rounds.now >= self._earliest_crash:
+            self._add_round(node, lag=0)
 
     def _handle_deadline(self, round_count: int) -> None:
         """Begin a round without a cause, unless there has been a round since this deadline was set.
@@ -175,12 +200,15 @@ class _RuleRunner:
         """Schedule a round for `lag` from now, end the previous round then, and set the next deadline."""
         rounds, rng = self._rounds, self._rng
         if self._round_count == 0:  # even a short run gets its fault
-            lag = max(0, min(lag, rounds.end - rounds.now - _MIN_LEAD))
-        time = rounds.now + lag + _MIN_LEAD
-        if time > rounds.end:
+            lag = max(0, min(lag, rounds.last_cause - rounds.now))
+        if rounds.now + lag > rounds.last_cause:
             return
-        call_time = rounds.now + 1 + int(rng.random() * min(lag, _MIN_ROUND))
-        rounds.bring_calls_forward(rng.randint(0, self._rule.calls), target, call_time)
+        time = rounds.now + lag + _MIN_LEAD
+        for node in self._rule.callees:
+            rounds.bring_calls_forward(1, node, rounds.now + 1)
+        # Calls may come before the faults, and just after, when they meet a node that is cut off.
+        for call_time in (rounds.now + 1 + int(rng.random() ** 2 * min(lag, _MIN_ROUND)), time + 1):
+            rounds.bring_calls_forward(rng.randint(0, self._rule.calls), target, call_time)
         steps = [
             self._draw_step(action, time, target)
             for action in self._rule.actions
@@ -196,8 +224,9 @@ class _RuleRunner:
         self._earliest_cause = time + _MIN_ROUND
         if restarts := sum(len(step.nodes) for step in steps if step.kind in CRASHES):
             self._postpone_next_crash(time, restarts)
-        deadline = self._earliest_cause + int(rng.uniform(0.5, 1) * self._rule.interval)
-        rounds.schedule(deadline, self._handle_deadline, self._round_count)
+        if self._rule.interval:
+            deadline = self._earliest_cause + int(rng.uniform(0.5, 1) * self._rule.interval)
+            rounds.schedule(deadline, self._handle_deadline, self._round_count)
 
     def _postpone_next_crash(self, time: int, restarts: int) -> None:
         """Count the restarts of a round at `time`, and delay the next crash to spread them over the run.
@@ -264,7 +293,7 @@ class _RuleRunner:
         """
         duration = max(0, self._world.settings.duration - step.time)
         if action.duration or step.trigger != "time":
-            longest = action.duration or self._rule.interval
+            longest = action.duration or self._rule.interval or duration
             least_share = 0.1 if step.kind in CRASHES else 0.4
             duration = min(duration, int(draw_log_uniform(least_share, 1, self._rng) * longest))
         return replace(step, duration=duration)

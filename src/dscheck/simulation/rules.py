@@ -1,7 +1,7 @@
 """Fault rules, which say when a run gets which faults.
 
-"Within 20 ms after a node has begun to broadcast another type of message, and at the latest after 2 s, cut
-that node off until the rule fires again" is:
+"Within 20 ms after a node has begun to broadcast heartbeats, and at the latest after 2 s, cut that node off
+until the rule fires again" is:
 
     FaultRule((Action("partition"),), interval=2 * SECOND, cause="broadcast", lag=20 * MILLISECOND)
 
@@ -46,18 +46,27 @@ class FaultRule:
     """When to inject a round of faults, which all begin together. Times are in nanoseconds."""
 
     actions: tuple[Action, ...]
-    interval: int
-    """The longest wait for a cause. After it, a round begins anyway."""
-    cause: Literal["broadcast", "message", "time"] = "time"
-    """What makes it fire: a broadcast of a new type, a rare message, or only the end of `interval`.
+    interval: int | None
+    """The longest wait for a cause. After it, a round begins anyway.
 
-    In the first two cases, the sender is the target.
+    The first round comes before the last call, however long this is. With None, every round needs a cause.
+    """
+    cause: Literal["broadcast", "message", "risk", "time"] = "time"
+    """What makes it fire, apart from the end of `interval`:
+
+        broadcast   a node begins to broadcast the most common type of message, such as heartbeats
+        message     a node sends a rare message
+        risk        a node sends a message while it has unsynced data, or makes a write that can be torn
+        time        nothing else
+
+    That node is the target.
     """
     lag: int = 0
     """The longest time from the cause to the round."""
     calls: int = 0
-    """The most calls of the plan that are moved forward, so that they reach the target just before a round.
-    """
+    """The most calls of the plan that are moved forward, so that they reach the target as a round begins."""
+    callees: tuple[str, ...] = ()
+    """The nodes that each get one call at the same moment in every round, so that those calls compete."""
     restarts: int = 32
     """Roughly the most restarts of nodes that it causes in one run."""
     sender: str = ""

@@ -27,7 +27,7 @@ from dscheck.harness.plan import (
 )
 
 MAX_NODES: Final = 100
-REVISION: Final = 2
+REVISION: Final = 3
 """The current value of `Settings.revision`."""
 DEFAULT_CLIENTS_PER_NODE: Final = 10
 """Calls come in bursts of up to 8. With more clients than that, all calls of a burst can overlap."""
@@ -100,12 +100,13 @@ class Settings:
     drawn: tuple[str, ...] = ()
     """Which of `duration`, `rate` and `keys` each run varies at random, instead of using the value here.
 
-    `keys` includes `key_lifetime` and `read_weight`.
+    `keys` includes `key_lifetime` and `read_weight`. In the settings of one run, these have been drawn.
     """
     revision: int = REVISION
     """The version of the rules for executing a plan. A saved plan keeps its own, so that it repeats exactly.
 
-    Revision 1 is that of release 0.3.0, whose files lack this field.
+    Revision 1 is that of release 0.3.0, whose files lack this field. From revision 3 on, a node of a run
+    with the fault `power` stops after each write that can be torn.
     """
 
     def __post_init__(self) -> None:

@@ -38,7 +38,7 @@ def draw_shape(settings: Settings, seed: int) -> Settings:
     `settings.drawn` says which of `duration`, `rate` and `keys` may vary. With `keys`, two factors vary too:
     `key_lifetime`, for the calls after which a key is replaced, and `read_weight`, for the share of reads.
     """
-    drawn, settings = settings.drawn, replace(settings, drawn=())
+    drawn = settings.drawn
     if seed == 0:
         return settings
     rng, style = Random(f"{seed} shape"), choose_style(settings, seed)

@@ -4,18 +4,21 @@ A deep bug needs several conditions at once, and one fault may hide the effect o
 repairs a node's state. So runs that draw everything independently find much less. Each style instead aims at
 one class of bugs. For example, `_change_leaders` gives this rule:
 
-    within 50 ms after a node has begun a new broadcast, and at the latest after 3 s, cut that node off
+    within 100 ms after a node has begun a new broadcast, and at the latest after 3 s, cut that node off
 
 A style is a function that yields rules, and draws their parameters. It uses only faults that the user chose;
 a rule that is left without a fault is dropped. The entry point is `draw_rules`. The numbers are heuristics.
 They are these fields of a rule and of its *actions*, which are the faults that it injects together:
 
     cause, lag       it fires within `lag` after its cause, and aims at the sender. "broadcast" means that a
-                     node begins to broadcast another type of message, as a new leader does. "message" means
-                     a message of a rare type, such as a vote. Without a cause, only `interval` counts.
+                     node begins to broadcast the most common type of message, as a new leader does. "message"
+                     means a message of a rare type, such as a vote. "risk" means that a power loss would tear
+                     a write or lose data that was sent. Without a cause, only `interval` counts.
     sender           only the messages of this node are a cause
     interval         it fires after this time at the latest, again and again
-    calls            so many calls of clients may be made earlier, to reach that node just before the faults
+    calls            so many calls of clients may be made earlier, to reach that node just before the faults,
+                     and as many just after
+    callees          the nodes that each get a call at the same moment, every time that it fires
     restarts         roughly the most restarts that it causes in a run
     duration         the longest that an action lasts; by default, until the rule fires again
     nodes            the nodes that an action always hits, in place of the one at which the rule aims
@@ -96,6 +99,22 @@ class _Choices:
         """Draw a rule's interval between two bounds in seconds. It is at most a third of the run."""
         return int(min(draw_log_uniform(least, most, self.rng) * SECOND, self._settings.duration / 3))
 
+    def draw_power_loss_at_risk(self) -> FaultRule:
+        """Return the rule that cuts a node's power whenever that could tear a write or lose what it has sent.
+
+        It never fires for a program that syncs before it sends, and whose writes stay within one block.
+        """
+        return FaultRule(self.draw_actions(["power"], duration=_RESTART), None, cause="risk", restarts=24)
+
+    def draw_final_restart(self) -> FaultRule:
+        """Return the rule that restarts all nodes just before the last call.
+
+        What the nodes have in memory may hide damage to their files, or turn it into a mere stall. A follower
+        that knows an entry to be committed may refuse to overwrite it, but forgets that in a restart.
+        """
+        restart = self.draw_actions(CRASHES, duration=_RESTART, nodes=self._settings.node_names)
+        return FaultRule(restart, interval=100 * self._settings.duration)  # the last call ends this wait
+
     def draw_message_faults(self, chance: float) -> Iterator[FaultRule]:
         """Yield a rule for each fault of messages, such as `drop`. Each has its fault with this chance."""
         for kind in MESSAGE_FAULTS:
@@ -103,18 +122,22 @@ class _Choices:
 
 
 def _change_leaders(choices: _Choices) -> Iterator[FaultRule]:
-    """Cut off one new leader after another, before it has replicated much."""
-    lag = choices.rng.choice((50, 500)) * MILLISECOND
-    outage = choices.draw_outage(partition_chance=1)
-    yield FaultRule(outage, choices.draw_interval(2, 5), cause="broadcast", lag=lag, calls=4)
+    """Cut off one new leader after another, each with a few calls that it has not replicated everywhere.
+
+    The rounds use up the run's few calls. So no other call repairs the differences between the logs.
+    """
+    outage, interval = choices.draw_outage(partition_chance=1), choices.draw_interval(2, 3)
+    calls = choices.rng.randint(1, 2)
+    yield FaultRule(outage, interval, cause="broadcast", lag=100 * MILLISECOND, calls=calls)
+    yield choices.draw_final_restart()
 
 
 def _interrupt_phases(choices: _Choices) -> Iterator[FaultRule]:
-    """Cut off the sender of a rare message, while old messages keep arriving."""
+    """Cut off the sender of a rare message, while messages are repeated."""
     outage = choices.draw_outage(partition_chance=1)
-    yield FaultRule(outage, choices.draw_interval(1, 2.5), cause="message", lag=300 * MILLISECOND, calls=4)
-    for kind, chance in (("duplicate", 0.9), ("delay", 0.5)):
-        yield FaultRule(choices.draw_actions([kind], chance, variety=0.5), choices.draw_interval(1, 3))
+    yield FaultRule(outage, choices.draw_interval(1.5, 3), cause="message", lag=300 * MILLISECOND, calls=2)
+    yield FaultRule(choices.draw_actions(["duplicate"], amounts=(60, 90)), choices.draw_interval(1, 3))
+    yield choices.draw_final_restart()
 
 
 def _pause_phases(choices: _Choices) -> Iterator[FaultRule]:
@@ -147,6 +170,7 @@ def _restart_the_bridge(choices: _Choices) -> Iterator[FaultRule]:
 def _restart_between_phases(choices: _Choices) -> Iterator[FaultRule]:
     """Let all quorums share one node, and restart it while concurrent calls are between two phases.
 
+    Each round calls one node on each side, so that the two calls compete for the node between them.
     A delay of 100% holds all messages until the rule fires again. So each time, all calls advance by one
     message, and a restart loses none of those messages.
     """
@@ -154,7 +178,9 @@ def _restart_between_phases(choices: _Choices) -> Iterator[FaultRule]:
     yield FaultRule(partition, choices.draw_interval(0.3, 0.6))
     hold = choices.draw_actions(["delay"], amounts=(100,))
     restart = choices.draw_actions(CRASHES, duration=_RESTART // 4, nodes=(bridge,))
-    yield FaultRule((*hold, *restart), choices.draw_interval(0.06, 0.1), restarts=40)
+    others = tuple(node for action in partition for node in action.nodes)
+    callees = others[:1] + others[-1:]  # one on each side
+    yield FaultRule((*hold, *restart), choices.draw_interval(0.06, 0.1), callees=callees, restarts=40)
 
 
 def _crash_during_work(choices: _Choices) -> Iterator[FaultRule]:
@@ -163,6 +189,7 @@ def _crash_during_work(choices: _Choices) -> Iterator[FaultRule]:
         restart = choices.draw_actions(kinds, duration=_RESTART, variety=0.35, trigger_share=0.9)
         interval = choices.draw_interval(0.25, 1.2)
         yield FaultRule(restart, interval, cause="message", lag=5 * MILLISECOND, calls=2, restarts=24)
+    yield choices.draw_power_loss_at_risk()
 
 
 def _reorder(choices: _Choices) -> Iterator[FaultRule]:
@@ -175,8 +202,8 @@ def _reorder(choices: _Choices) -> Iterator[FaultRule]:
 
 
 def _contend(choices: _Choices) -> Iterator[FaultRule]:
-    """Disturb many concurrent calls hardly or not at all, so that most of them succeed."""
-    yield FaultRule(choices.draw_actions(["delay"], chance=0.5, amounts=(10,)), choices.draw_interval(0.5, 2))
+    """Let most calls succeed, while some messages are so late that other calls overtake them."""
+    yield FaultRule(choices.draw_actions(["delay"], amounts=(10, 30, 30)), choices.draw_interval(0.5, 2))
 
 
 def _mix(choices: _Choices) -> Iterator[FaultRule]:
@@ -189,6 +216,7 @@ def _mix(choices: _Choices) -> Iterator[FaultRule]:
         lag = rng.choice((10, 300)) * MILLISECOND
         yield FaultRule(actions, interval, cause="message", lag=lag, calls=2, restarts=12)
     yield from choices.draw_message_faults(0.3)
+    yield choices.draw_power_loss_at_risk()
 
 
 class Style(NamedTuple):
@@ -201,27 +229,33 @@ class Style(NamedTuple):
     """A factor for its number of calls."""
     keys: tuple[int, ...] = (1, 2, 3, 5)
     """The numbers of keys from which it draws."""
+    nodes: int = 1
+    """The fewest nodes with which it is useful."""
+
+    def suits(self, settings: Settings) -> bool:
+        kinds = set(map(get_fault_kind, settings.faults))
+        return settings.nodes >= self.nodes and not kinds.isdisjoint(self.needs)
 
 
 _MIXED: Final = Style(_mix, ())
 _STYLES: Final = (
     _MIXED,
-    Style(_change_leaders, _OUTAGES, length=2, calls=1.5),
-    Style(_overlap_leaders, (*_OUTAGES, "clock"), length=2, calls=1.5),
+    Style(_change_leaders, _OUTAGES, length=3, calls=0.8, keys=(8,), nodes=2),
+    Style(_contend, FAULT_KINDS, length=1.5, calls=2, keys=(2, 3)),
     Style(_crash_during_work, CRASHES, length=0.5, calls=1.5),
-    Style(_contend, FAULT_KINDS, length=0.3, calls=1.5),
+    Style(_pause_phases, ("pause",), length=3, calls=1.5, nodes=2),
+    Style(_overlap_leaders, (*_OUTAGES, "clock"), length=2, calls=2, keys=(1, 1, 2), nodes=2),
+    Style(_interrupt_phases, _OUTAGES, length=2, keys=(3, 8), nodes=2),
     Style(_reorder, (*MESSAGE_FAULTS, "clock"), length=0.3, calls=2, keys=(1, 3, 8)),
-    Style(_interrupt_phases, _OUTAGES, length=2, calls=1.5),
-    Style(_restart_the_bridge, CRASHES, length=2, calls=0.6),
-    Style(_pause_phases, ("pause",), length=2),
-    Style(_restart_between_phases, CRASHES, length=0.2, calls=0.6, keys=(1, 2)),
+    Style(_restart_the_bridge, CRASHES, length=2, calls=0.6, nodes=2),
+    Style(_restart_between_phases, CRASHES, length=0.3, calls=0.6, keys=(1, 2), nodes=2),
 )
+"""Those with many restarts come late, because a program that starts slowly gets few runs."""
 
 
 def choose_style(settings: Settings, seed: int) -> Style:
-    """Return the style of a seed, among those that the user's faults allow."""
-    kinds = set(map(get_fault_kind, settings.faults))
-    styles = [style for style in _STYLES if style is _MIXED or kinds.intersection(style.needs)]
+    """Return the style of a seed, among those that the user's faults and nodes allow."""
+    styles = [style for style in _STYLES if style is _MIXED or style.suits(settings)]
     # The size of a run also depends on its seed: large runs come at a fixed period. With `seed % len(styles)`
     # they could always fall on the same styles. So each cycle through the styles is shifted by one.
     cycle = seed // len(styles)
@@ -234,7 +268,8 @@ def _add_remaining_faults(settings: Settings, rules: Sequence[FaultRule]) -> lis
     A fault that never takes effect leaves the verdict undecided, so even a few runs must have each. A fault
     of messages always gets such a rule, since its other rules may aim at a kind of message that is not sent.
     """
-    used = {action.fault for rule in rules for action in rule.actions}.difference(MESSAGE_FAULTS)
+    used = {action.fault for rule in rules if rule.interval for action in rule.actions}
+    used -= set(MESSAGE_FAULTS)
     interval = settings.duration // 2
     return [
         FaultRule((Action(fault, duration=interval // 3, amounts=(60,)),), interval, restarts=1)

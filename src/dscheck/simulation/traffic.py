@@ -11,8 +11,11 @@ Novelty(is_new_broadcast=False, onsets=0)
 
 A message's *kind* is its type with its flags, such as `vote granted=true`. A message is an *onset* if none of
 its sender's last 8 messages had its kind. A kind with few onsets is rare, and more likely to begin a phase.
-A *broadcast* is two messages of one type from one sender to different receivers, sent close together. Above,
-the first heartbeat is an onset, the second completes a broadcast, and the third is nothing new.
+A *broadcast* is two messages of one type from one sender to different receivers, sent close together. It is
+*new* if no other type has been broadcast more often, and if its sender has just broadcast another type, or
+nothing for a second. Usually that is a leader's first heartbeat, and not a candidate's request for votes.
+
+Above, the first heartbeat is an onset, the second completes a broadcast, and the third is nothing new.
 """
 
 from __future__ import annotations
@@ -21,11 +24,13 @@ from collections import Counter, deque
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from dscheck.harness.plan import MILLISECOND
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.trace import Message
 
 _BROADCAST_WINDOW: Final = 10 * MILLISECOND
 """Messages of one type to two receivers within this time count as a broadcast."""
+_MAX_BROADCAST_INTERVAL: Final = SECOND
+"""After a longer silence, a node's next broadcast is new again."""
 _RECENT_MESSAGES: Final = 8
 
 
@@ -33,7 +38,6 @@ class Novelty(NamedTuple):
     """What is new about one message."""
 
     is_new_broadcast: bool
-    """Whether the message completes a broadcast whose type differs from that of the sender's last one."""
     onsets: int
     """If it is an onset, the number of onsets of its kind at all nodes, including itself. Otherwise 0."""
 
@@ -46,13 +50,15 @@ class Traffic:
         """For each kind, the number of messages from a node to a node."""
         self._onsets = Counter[str]()
         self._recent = {node: deque[Message](maxlen=_RECENT_MESSAGES) for node in nodes}
-        self._last_broadcasts: dict[str, str] = {}
-        """The type of each node's last broadcast."""
+        self._broadcasts = Counter[str]()
+        """For each type, the number of broadcasts."""
+        self._last_broadcasts: dict[str, Message] = {}
+        """A message of each node's last broadcast."""
 
     def add(self, message: Message) -> Novelty:
         recent, message_type = self._recent[message.sender], get_type(message)
         is_onset = all(earlier.kind != message.kind for earlier in recent)
-        is_new_broadcast = self._last_broadcasts.get(message.sender) != message_type and any(
+        is_broadcast = any(
             earlier.receiver != message.receiver
             and message.sent - earlier.sent <= _BROADCAST_WINDOW
             and get_type(earlier) == message_type
@@ -60,11 +66,19 @@ class Traffic:
         )
         recent.append(message)
         self._onsets[message.kind] += is_onset
-        if is_new_broadcast:
-            self._last_broadcasts[message.sender] = message_type
+        is_new_broadcast = is_broadcast and self._add_broadcast(message)
         if message.receiver in self._recent:  # the receiver is a node
             self.between_nodes[message.kind] += 1
         return Novelty(is_new_broadcast, self._onsets[message.kind] if is_onset else 0)
+
+    def _add_broadcast(self, message: Message) -> bool:
+        """Return whether the broadcast is new."""
+        message_type, last = get_type(message), self._last_broadcasts.get(message.sender)
+        self._last_broadcasts[message.sender] = message
+        self._broadcasts[message_type] += 1
+        if last and get_type(last) == message_type and message.sent - last.sent <= _MAX_BROADCAST_INTERVAL:
+            return False
+        return self._broadcasts[message_type] == max(self._broadcasts.values())
 
 
 def get_type(message: Message) -> str:

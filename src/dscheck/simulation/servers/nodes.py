@@ -29,6 +29,7 @@ class ServerNode(Node):
     """`send` puts a segment on the network. `find_name` returns the node or client that has an address."""
 
     machine: ServerMachine
+    _can_report_risk = False  # a server nearly always has unsynced files, such as its log
 
     def __init__(
         self,
