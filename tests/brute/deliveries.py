@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from itertools import pairwise, product
+from itertools import combinations, pairwise, permutations, product
 
 from dscheck.histories.history import History, Operation
 
@@ -136,6 +136,39 @@ def is_torn(history: History) -> bool:
                 for offset in range(max(below, default=-1) + 1, min(above, default=99))
             ):
                 return True
+    return False
+
+
+def can_order_sends(history: History) -> bool:
+    """Whether the records of a log with one partition can be given to its sends in real-time order.
+
+    A send gets at most one record: the one whose offset it returned, if any. Of each value, as many sends get
+    one as there are records. No record precedes one whose send completed before any send of its value began.
+    """
+    operations = [history.operation(row) for row in range(len(history))]
+    sends = [one for one in operations if one.function == "send" and one.outcome != "fail"]
+    records = {record for one in operations if one.function == "poll" for record in one.result or ()}
+    choices, earliest = [], []
+    for value in {send.argument for send in sends}:
+        own = [send for send in sends if send.argument == value]
+        fixed = [(send, send.result) for send in own if send.result is not None]
+        others = [send for send in own if send.result is None]
+        free = {offset for offset, other in records if other == value} - {offset for _, offset in fixed}
+        size = min(len(others), len(free))
+        choices.append(
+            [
+                [*fixed, *zip(chosen, offsets, strict=True)]
+                for chosen, offsets in product(permutations(others, size), combinations(free, size))
+            ]
+        )
+        earliest += [(own[0], offset) for offset in free]
+    for choice in product(*choices):
+        placed = [pair for pairs in choice for pair in pairs]
+        if not any(
+            first.outcome == "ok" and first.returned < second.invoked and offset >= later_offset
+            for (first, offset), (second, later_offset) in product(placed, placed + earliest)
+        ):
+            return True
     return False
 
 

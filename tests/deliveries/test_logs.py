@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -11,7 +12,7 @@ import pytest
 from brute.orders import is_linearizable
 from dscheck import Verdict, verify
 from dscheck.histories.building import Builder
-from dscheck.histories.history import FAIL, OK, History
+from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.reading import read
 from dscheck.specifications.catalogue import by_name
 from linearizability.small import generate_history, with_info
@@ -142,6 +143,29 @@ def test_the_first_copy_of_a_duplicated_send_must_be_in_order() -> None:
     sends = ((0, "send", "b", "OK"), (0, "send", "a", "OK"))
     history = build_sequential(*sends, make_poll(1, A, B, (2, "a")))
     assert verify(history, consistency=["in-order"]).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("second_sender", "verdict"), [(0, Verdict.VIOLATED), (1, Verdict.HOLDS)])
+def test_without_real_time_the_sends_of_one_process_must_be_in_order(
+    second_sender: int, verdict: Verdict
+) -> None:
+    history = build_sequential((0, "send", "b", 1), (second_sender, "send", "a", 0), make_poll(2, A, B))
+    assert verify(replace(history, ordered_in_time=False)).verdict is verdict
+
+
+def test_the_sends_of_a_transaction_that_timed_out_must_be_in_order() -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(0, "txn", (("send", "k", "b"), ("send", "k", "a"))), outcome=INFO)
+    builder.respond(builder.invoke(1, "txn", (("poll",),)), (("poll", {"k": (A, B)}),))
+    assert verify(builder.build()).level_result("in-order").verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("values", "at_most_once"), [("ab", Verdict.HOLDS), ("aab", Verdict.UNDECIDED)])
+def test_records_that_were_polled_without_offsets_prove_no_order(values: str, at_most_once: Verdict) -> None:
+    result = verify(build_sequential(*SENT[:2], make_poll(1, *((None, value) for value in values))))
+    assert "polled a from an unknown offset: record the offsets" in result.level_result("in-order").covered
+    verdicts = [result.level_result(level).verdict for level in LEVELS[1:]]
+    assert verdicts == [Verdict.HOLDS, at_most_once, Verdict.UNDECIDED]
 
 
 def test_assign_and_subscribe_reset_the_position() -> None:

@@ -18,6 +18,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from dscheck.consistency.deliveries import transactions
+from dscheck.consistency.deliveries.messages import Message, collect_unreceived, group_by_message, identify
 from dscheck.consistency.deliveries.records import (
     LogRecord,
     date_assignments,
@@ -39,23 +40,34 @@ class IndexedLog:
         is_ok = history.outcome == OK
         self.acknowledged = [send for send in self.sent if is_ok[send.row] and send.offset is not None]
         """The successful sends that returned an offset."""
+        self.polled_without_offset = [poll for poll in self.polled if poll.offset is None]
         self.successive_polls = list(self._pair_successive_polls())
         """The pairs of records that one consumer received one after the other from one partition, without a
         reset of its position in between. The consumer has *passed* all offsets between the two."""
-        attempts = [(identify(send), send) for send in self.sent]
-        self.failed_sends = {message: send for message, send in attempts if history.outcome[send.row] == FAIL}
-        """A failed send of each message that has one."""
-        self.send_counts = Counter(message for message, send in attempts if history.outcome[send.row] != FAIL)
-        """By message, the number of its sends that did not fail."""
+        self.messages = group_by_message(history, self.sent, self.polled)
+        """By partition and value."""
+
+    @cached_property
+    def messages_with_unclaimed_copies(self) -> list[Message]:
+        """The messages that were polled at an offset which none of their sends returned."""
+        claimed = {(send.key, send.offset, send.value) for send in self.acknowledged}
+        polls = (poll for poll in self.polled if (poll.key, poll.offset, poll.value) not in claimed)
+        unclaimed = dict.fromkeys(identify(poll) for poll in polls if poll.offset is not None)
+        return [self.messages[identity] for identity in unclaimed]
+
+    @cached_property
+    def unreceived(self) -> list[LogRecord]:
+        """The sends that returned an offset, and whose records no poll returned."""
+        missing = collect_unreceived(self.messages)
+        return [send for send in self.acknowledged if send in missing]
 
     @cached_property
     def unique_sends(self) -> dict[tuple[str, int], LogRecord]:
         """The sends that did not fail, by partition and value, where that pair identifies a single send."""
-        outcome = self.history.outcome
         return {
-            identify(send): send
-            for send in self.sent
-            if outcome[send.row] != FAIL and self.send_counts[identify(send)] == 1
+            identity: message.sends[0]
+            for identity, message in self.messages.items()
+            if len(message.sends) == 1
         }
 
     @cached_property
@@ -84,7 +96,7 @@ class IndexedLog:
         polled = (
             send._replace(offset=poll.offset)
             for send, poll in self.first_polls.items()
-            if send.offset is None
+            if send.offset is None and poll.offset is not None
         )
         return [*self.acknowledged, *polled]
 
@@ -119,7 +131,8 @@ class IndexedLog:
         latest = dict[tuple[tuple[int, int], str, int | None], LogRecord]()
         for poll in self.polled:
             consumer = consumers[poll.row], poll.key, kept_since.get((poll.row, poll.key))
-            if (before := latest.get(consumer)) is not None:
+            before = latest.get(consumer)
+            if before is not None and before.offset is not None and poll.offset is not None:
                 yield before, poll
             latest[consumer] = poll
 
@@ -162,11 +175,7 @@ class OffsetIndex:
         return partition[start:end]
 
 
-def identify(record: LogRecord) -> tuple[str, int]:
-    """Return the partition and the value, which identify a message."""
-    return record.key, record.value
-
-
 def format_offset(record: LogRecord) -> str:
     """Return `offset 3 of key orders`."""
-    return f"offset {record.offset}" + (f" of key {record.key}" if record.key else "")
+    offset = "an unknown offset" if record.offset is None else f"offset {record.offset}"
+    return offset + (f" of key {record.key}" if record.key else "")

@@ -11,7 +11,7 @@ Each `send` or `poll` below is one record, whose `key` is its partition and whos
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -22,11 +22,11 @@ from dscheck.consistency.deliveries.indexed_log import (
     Occurrence,
     OffsetIndex,
     format_offset,
-    identify,
 )
+from dscheck.consistency.deliveries.messages import collect_unreceived, group_by_message, identify
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.consistency.operation_formatting import format_transaction
-from dscheck.histories.history import OK, History
+from dscheck.histories.history import OK
 
 
 def find_missing(log: IndexedLog, final: MissingRecords) -> list[Occurrence]:
@@ -41,49 +41,50 @@ def find_missing(log: IndexedLog, final: MissingRecords) -> list[Occurrence]:
 
 def find_unpolled_below_furthest(log: IndexedLog) -> Iterator[Occurrence]:
     """Find acknowledged records that no poll returned, although some poll reached their offsets."""
-    polled = {identify(record) for record in log.polled}
     furthest = {poll.key: poll for poll in sorted(log.polled, key=get_offset)}
     return (
         _report_lost(log, send, furthest[send.key])
-        for send in log.acknowledged
-        if identify(send) not in polled
-        and send.key in furthest
-        and get_offset(send) <= get_offset(furthest[send.key])
+        for send in log.unreceived
+        if send.key in furthest and get_offset(send) <= get_offset(furthest[send.key])
     )
+
+
+def count_unread(log: IndexedLog) -> int:
+    """Count the sends that are known to be committed, and for which the polls returned no record.
+
+    A send that returned no offset may have any copy of its value that no other send claims. That includes the
+    copy of an attempt that timed out, because a broker may store a retried message only once.
+    """
+    is_ok, count = (log.history.outcome == OK).tolist(), len(log.unreceived)
+    for message in log.messages.values():
+        sends = message.list_sends_without_offset()
+        if committed := sum(is_ok[send.row] or send.row in log.observed_batches for send in sends):
+            without_offset = sum(poll.offset is None for poll in message.polls)
+            count += max(0, committed - len(message.list_unclaimed_copies()) - without_offset)
+    return count
 
 
 def _find_passed(log: IndexedLog) -> dict[LogRecord, LogRecord]:
     """Map each missing send to a poll of another record at its offset, or of the next record beyond it."""
     by_offset = {(poll.key, poll.offset): poll for poll in log.polled}
-    # A message that was sent once counts as received at any offset. If it was sent several times, a poll
-    # may be of another send, so each send must have been polled at its own offset.
-    received = {identify(poll) for poll in log.polled if log.send_counts[identify(poll)] == 1}
-    missing = [
-        send
-        for send in log.acknowledged
-        if identify(send) not in received and not _was_polled_in_place(send, by_offset)
-    ]
     passed_by = {
-        send: by_offset[send.key, send.offset] for send in missing if (send.key, send.offset) in by_offset
+        send: by_offset[send.key, send.offset]
+        for send in log.unreceived
+        if (send.key, send.offset) in by_offset
     }
-    index = OffsetIndex(missing)
+    index = OffsetIndex(log.unreceived)
     for before, after in log.successive_polls:
         for send in index.find_between(before, after):
             passed_by.setdefault(send, after)
     return passed_by
 
 
-def _was_polled_in_place(
-    send: LogRecord, polls_by_offset: Mapping[tuple[str, int | None], LogRecord]
-) -> bool:
-    """Whether a poll returned this send's value at its offset."""
-    poll = polls_by_offset.get((send.key, send.offset))
-    return poll is not None and poll.value == send.value
-
-
 def _report_lost(log: IndexedLog, send: LogRecord, poll: LogRecord) -> Occurrence:
-    sentence = f"{log.format_send(send)}, and {log.format_poll(poll)}, but no poll returned "
-    return Occurrence("lost-write", sentence + log.format_value(send), (send, poll))
+    missing = log.format_value(send)
+    if log.messages[identify(send)].polls:
+        missing += f" from offset {send.offset}"
+    sentence = f"{log.format_send(send)}, and {log.format_poll(poll)}, but no poll returned {missing}"
+    return Occurrence("lost-write", sentence, (send, poll))
 
 
 def report_missing_at_end(log: IndexedLog, send: LogRecord, row: int) -> Occurrence:
@@ -142,9 +143,7 @@ class MissingRecords(NamedTuple):
     """Those that some final reads have, and others lack."""
 
 
-def compare_final_polls(
-    history: History, acknowledged: Sequence[LogRecord], polled: Sequence[LogRecord]
-) -> MissingRecords:
+def compare_final_polls(log: IndexedLog) -> MissingRecords:
     """Find the acknowledged records that final reads lack.
 
     `history.final` is the mask of the operations that the input marks as final. They are used only if the
@@ -153,15 +152,15 @@ def compare_final_polls(
     successful poll finds nothing, which shows that it reached the end. It must have each record that was
     acknowledged before its first poll began.
     """
-    missing = MissingRecords({}, {})
+    history, missing = log.history, MissingRecords({}, {})
     if history.final is None or not history.metadata.has_whole_final_polls:
         return missing
-    reads = _collect_final_reads(history, polled)
-    for send in acknowledged:
+    reads = _collect_final_reads(log)
+    for send in log.acknowledged:
         later = [
             (first, last) for first, last in reads if history.returned[send.row] < history.invoked[first]
         ]
-        lacking = [last for first, last in later if (send.key, send.value) not in reads[first, last]]
+        lacking = [last for first, last in later if send in reads[first, last]]
         if lacking and len(lacking) == len(later):
             missing.lost[send] = lacking[0]
         elif lacking:
@@ -169,19 +168,20 @@ def compare_final_polls(
     return missing
 
 
-def _collect_final_reads(
-    history: History, polled: Sequence[LogRecord]
-) -> dict[tuple[int, int], set[tuple[str, int]]]:
-    """Map the first and last row of each final read to the partitions and values of its records."""
+def _collect_final_reads(log: IndexedLog) -> dict[tuple[int, int], set[LogRecord]]:
+    """Map the first and last row of each final read to the acknowledged sends whose records it lacks."""
+    history = log.history
     assert history.final is not None
     rows = defaultdict[int, list[int]](list)
     for row in np.flatnonzero(history.final & history.calls("poll") & (history.outcome == OK)).tolist():
         rows[int(history.process[row])].append(row)
-    records = defaultdict[int, set[tuple[str, int]]](set)
-    nonempty = set[int]()
-    for record in polled:
+    records = defaultdict[int, list[LogRecord]](list)
+    for record in log.polled:
         if history.final[record.row]:
-            records[int(history.process[record.row])].add((record.key, record.value))
-            nonempty.add(record.row)
-    complete = {process: polls for process, polls in rows.items() if polls[-1] not in nonempty}
-    return {(polls[0], polls[-1]): records[process] for process, polls in complete.items()}
+            records[int(history.process[record.row])].append(record)
+    nonempty = {record.row for record in log.polled}
+    return {
+        (polls[0], polls[-1]): collect_unreceived(group_by_message(history, log.sent, records[process]))
+        for process, polls in rows.items()
+        if polls[-1] not in nonempty
+    }

@@ -6,24 +6,22 @@ one record, whose `row` is its operation. A *message* is a partition and a value
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from dscheck.common.formatting import join_with_and
-from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset, identify
+from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
+from dscheck.consistency.deliveries.messages import Message, identify
 from dscheck.consistency.deliveries.records import LogRecord
 
 
 def find_surplus_records(log: IndexedLog) -> list[Occurrence]:
     """Find values that are at more offsets than they had sends, or that were polled before their send."""
-    offsets = defaultdict[tuple[str, int], dict[int | None, LogRecord]](dict)
-    for record in (*log.acknowledged, *log.polled):
-        offsets[identify(record)].setdefault(record.offset, record)
-    occurrences = [
-        _report_surplus(log, list(copies.values()), log.send_counts[message], log.failed_sends.get(message))
-        for message, copies in offsets.items()
-        if len(copies) > log.send_counts[message]
-    ]
+    occurrences = []
+    for message in log.messages.values():
+        if not message.sends and message.polls:
+            occurrences.append(_report_unsent(log, message))
+        elif message.polls and (duplicate := _find_duplicate(log, message)):
+            occurrences.append(duplicate)
     history = log.history
     if not history.ordered_in_time:
         return occurrences
@@ -38,21 +36,55 @@ def find_surplus_records(log: IndexedLog) -> list[Occurrence]:
     return occurrences
 
 
-def _report_surplus(
-    log: IndexedLog, copies: Sequence[LogRecord], send_count: int, failed: LogRecord | None
-) -> Occurrence:
-    """Describe a value that is at more offsets than it had sends."""
-    if not send_count and failed is not None:
-        sentence = f"{log.format_poll(copies[0])}, which {log.format_client(failed)} failed to send"
-        return Occurrence("G1a", sentence, (failed, copies[0]))
-    if not send_count:
-        return Occurrence("unexpected", f"{log.format_poll(copies[0])}, which was never sent", (copies[0],))
+def _report_unsent(log: IndexedLog, message: Message) -> Occurrence:
+    """Describe a message that was polled, although it has no send, or only failed ones."""
+    poll = message.polls[0]
+    if not message.failed:
+        return Occurrence("unexpected", f"{log.format_poll(poll)}, which was never sent", (poll,))
+    failed = message.failed[-1]
+    sentence = f"{log.format_poll(poll)}, which {log.format_client(failed)} failed to send"
+    return Occurrence("G1a", sentence, (failed, poll))
+
+
+def _find_duplicate(log: IndexedLog, message: Message) -> Occurrence | None:
+    """Report a message that has more copies than sends."""
+    copies = dict[int, LogRecord]()
+    for record in (*message.sends, *message.polls):
+        if record.offset is not None:
+            copies.setdefault(record.offset, record)
+    if len(copies) > len(message.sends):
+        return _report_duplicate(log, list(copies.values()), _format_times(len(message.sends)))
+    return _find_early_duplicate(log, message) if len(copies) > 1 and log.history.ordered_in_time else None
+
+
+def _find_early_duplicate(log: IndexedLog, message: Message) -> Occurrence | None:
+    """Report a message that at some time had more copies than sends that had begun.
+
+    In `send(a), poll() -> [[0, a], [1, a]], send(a)`, the second send is too late to explain a copy.
+    """
+    history, copies = log.history, dict[int | None, LogRecord]()
+    # A send accounts for the copy at its offset from its start. A poll proves a copy by its end.
+    sightings = [(history.invoked[send.row], send) for send in message.sends if send.offset is not None]
+    sightings += [(history.returned[poll.row], poll) for poll in message.polls if poll.offset is not None]
+    for time, record in sorted(sightings):
+        copies.setdefault(record.offset, record)
+        needed = message.sends[len(copies) - 1]
+        if len(copies) > 1 and time < history.invoked[needed.row]:
+            times = f"{_format_times(len(copies) - 1)} before the send of {log.format_client(needed)}"
+            return _report_duplicate(log, list(copies.values()), times)
+    return None
+
+
+def _report_duplicate(log: IndexedLog, copies: Sequence[LogRecord], times: str) -> Occurrence:
     sightings = join_with_and(
         f"{format_offset(record)} according to {log.format_client(record)}" for record in copies
     )
-    times = "once" if send_count == 1 else f"{send_count} times"
     sentence = f"{log.format_value(copies[0])} was sent {times}, but is at {sightings}"
     return Occurrence("duplicate", sentence, tuple(copies))
+
+
+def _format_times(count: int) -> str:
+    return "once" if count == 1 else f"{count} times"
 
 
 def find_precommitted_reads(log: IndexedLog) -> Iterator[Occurrence]:
@@ -61,6 +93,6 @@ def find_precommitted_reads(log: IndexedLog) -> Iterator[Occurrence]:
     sent = {(send.row, *identify(send)) for send in log.sent if is_transaction[send.row]}
     for poll in log.polled:
         # If the message has another send, the poll may have returned that one.
-        if (poll.row, *identify(poll)) in sent and log.send_counts[identify(poll)] == 1:
+        if (poll.row, *identify(poll)) in sent and identify(poll) in log.unique_sends:
             sentence = f"{log.format_poll(poll)}, which it had sent itself and not committed yet"
             yield Occurrence("precommitted-read", sentence, (poll,))

@@ -18,17 +18,15 @@ import numpy as np
 
 from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries import log_losses, transactions
-from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, identify
+from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
 from dscheck.consistency.deliveries.log_cycles import find_circular_flow, report_cycle
-from dscheck.consistency.deliveries.log_order import (
-    find_inconsistent_offsets,
-    find_nonconsecutive_polls,
-    find_nonmonotonic_sends,
-)
+from dscheck.consistency.deliveries.log_order import find_inconsistent_offsets, find_nonconsecutive_polls
 from dscheck.consistency.deliveries.log_surplus import find_precommitted_reads, find_surplus_records
+from dscheck.consistency.deliveries.messages import identify
 from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.deliveries.send_order import explain_unknown_order, find_nonmonotonic_sends
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
-from dscheck.histories.history import INFO, OK, History
+from dscheck.histories.history import INFO, History
 from dscheck.histories.values import NIL
 
 _INFORMAL_NAMES: Final = {
@@ -60,7 +58,8 @@ class LogChecker:
         self.is_vacuous = not self._log.polled
 
     def __str__(self) -> str:
-        return f"{plural(self._log.send_counts.total(), 'record')} sent, {len(self._log.polled):,} polled"
+        sent = sum(len(message.sends) for message in self._log.messages.values())
+        return f"{plural(sent, 'record')} sent, {len(self._log.polled):,} polled"
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
         """Return a warning if some acknowledged records were never polled."""
@@ -70,16 +69,12 @@ class LogChecker:
     @cached_property
     def unpolled_count(self) -> int:
         """The number of records that no poll returned, although they are known to be committed."""
-        polled, outcome = {identify(record) for record in self._log.polled}, self._log.history.outcome
-        unpolled = (record for record in self._log.sent if identify(record) not in polled)
-        return sum(
-            bool(outcome[record.row] == OK) or record.row in self._log.observed_batches for record in unpolled
-        )
+        return log_losses.count_unread(self._log)
 
     def find_lost(self) -> Finding:
         """Find acknowledged records that consumers passed without polling them."""
         log = self._log
-        final = log_losses.compare_final_polls(log.history, log.acknowledged, log.polled)
+        final = log_losses.compare_final_polls(log)
         finding = self._summarise(log_losses.find_missing(log, final))
         # A record that only some final reads lack is not lost, but the system had not settled either.
         if final.lagging and not finding.anomalies and not finding.inconclusive:
@@ -99,12 +94,14 @@ class LogChecker:
 
     def find_duplicates(self) -> Finding:
         """Find records that were polled more often than they were sent, or before they were committed."""
-        return self._summarise(
-            [
-                *find_surplus_records(self._log),
-                *find_precommitted_reads(self._log),
-                *find_circular_flow(self._log),
-            ]
+        log = self._log
+        finding = self._summarise(
+            [*find_surplus_records(log), *find_precommitted_reads(log), *find_circular_flow(log)]
+        )
+        # Without their offsets, two polls of a message may show one record or two.
+        repeated = (poll for poll in log.polled_without_offset if len(log.messages[identify(poll)].polls) > 1)
+        return Finding(
+            finding.anomalies, inconclusive=finding.inconclusive or self._request_offsets(repeated)
         )
 
     def check_isolation(self, *, reads: bool) -> Finding:
@@ -116,8 +113,10 @@ class LogChecker:
         """
         occurrences = list(find_surplus_records(self._log))
         # Write-write dependencies need one offset for each record, and one record at each offset.
-        is_unordered = any(find_inconsistent_offsets(self._log)) or any(
-            case.name == "duplicate" for case in occurrences
+        is_unordered = (
+            bool(self._log.polled_without_offset)
+            or any(find_inconsistent_offsets(self._log))
+            or any(case.name == "duplicate" for case in occurrences)
         )
         occurrences = [
             case for case in occurrences if case.name == "unexpected" or (reads and case.name == "G1a")
@@ -127,20 +126,34 @@ class LogChecker:
         if reads:
             edges += transactions.list_write_reads(self._log.unique_sends, self._log.polled)
             occurrences += report_cycle(self._log, "G1c", transactions.find_cycle(edges, "wr"))
-        is_ambiguous = is_unordered or any(count > 1 for count in self._log.send_counts.values())
+        is_ambiguous = is_unordered or any(len(message.sends) > 1 for message in self._log.messages.values())
         inconclusive = "records have no unique sender or offset" if is_ambiguous else None
         finding = self._summarise(occurrences)
         return Finding(finding.anomalies, inconclusive=inconclusive or finding.inconclusive)
 
     def find_reorderings(self, *, per_process: bool = False) -> Finding:
         """Find disagreements about the order of records; `per_process` ignores real time between sends."""
-        return self._summarise(
+        log = self._log
+        per_process = per_process or not log.history.ordered_in_time
+        finding = self._summarise(
             [
-                *find_inconsistent_offsets(self._log),
-                *find_nonmonotonic_sends(self._log, per_process=per_process),
-                *find_nonconsecutive_polls(self._log),
+                *find_inconsistent_offsets(log),
+                *find_nonmonotonic_sends(log, per_process=per_process),
+                *find_nonconsecutive_polls(log),
             ]
         )
+        if finding.anomalies:
+            return finding
+        has_order = len(log.sent) > 1 or len(log.polled) > 1
+        reason = self._request_offsets(log.polled_without_offset) if has_order else None
+        return Finding(inconclusive=reason or explain_unknown_order(log, per_process=per_process))
+
+    def _request_offsets(self, polls: Iterable[LogRecord]) -> str | None:
+        """Return the reason why these polls, which lack offsets, leave a check undecided; None if empty."""
+        poll = next(iter(polls), None)
+        if poll is None:
+            return None
+        return f"{self._log.format_poll(poll)}: record the offsets, or check the log as a queue"
 
     def _summarise(self, occurrences: Iterable[Occurrence]) -> Finding:
         """Return one anomaly per kind, with its first occurrence as the witness.

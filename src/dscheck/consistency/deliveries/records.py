@@ -40,9 +40,11 @@ class LogRecord(NamedTuple):
     key: str
     """The name of the partition; empty if it has none."""
     offset: int | None
-    """None for a send that did not return one."""
+    """None if the operation did not return one."""
     value: int
     """The code of its value."""
+    position: int
+    """Its position among the records of its operation, which distinguishes equal sends."""
 
 
 class _MalformedStepError(ValueError):
@@ -119,9 +121,11 @@ def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]
             records = list(_parse_steps(operation))
         except _MalformedStepError as error:
             raise history.error_at(row, str(error), fix=_RESHAPE_FIX) from None
-        for step, key, offset, value in records:
-            target = sent if step == "send" else polled
-            target.append(LogRecord(row, "" if key is None else str(key), offset, history.values.code(value)))
+        for position, (step, key, offset, value) in enumerate(records):
+            record = LogRecord(
+                row, "" if key is None else str(key), offset, history.values.code(value), position
+            )
+            (sent if step == "send" else polled).append(record)
     return sent, polled
 
 

@@ -229,6 +229,6 @@ def find_torn_writes(
             other for other in located if other.key == send.key and history.invoked[other.row] > committed
         ]
         low = max([partitions[send.key].find_last_offset_before(int(history.invoked[send.row])), *earlier])
-        high = min(later, key=get_offset, default=None)
+        high = min((record for record in later if record.offset is not None), key=get_offset, default=None)
         if high is not None and partitions[send.key].is_covered(low, get_offset(high)):
             yield send, first_poll, high

@@ -1,0 +1,70 @@
+"""Group the records of a log by message: a partition and a value.
+
+    send(a) -> offset 0,  send(a) timed out,  poll() -> [[0, a], [3, a]]
+
+The message a has two sends and two *copies*. The first send returned its offset, so it *claims* the copy at
+0. The copy at 3 is unclaimed, and can only come from a send that returned no offset, or be a duplicate.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+
+from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.histories.history import FAIL, History
+
+
+class Message:
+    """All sends and polls of one value in one partition. Each list is in order of invocation."""
+
+    __slots__ = ("failed", "polls", "sends")
+
+    def __init__(self) -> None:
+        self.sends: list[LogRecord] = []
+        """The sends that succeeded, or may have."""
+        self.failed: list[LogRecord] = []
+        self.polls: list[LogRecord] = []
+
+    def list_sends_without_offset(self) -> list[LogRecord]:
+        return [send for send in self.sends if send.offset is None]
+
+    def list_unclaimed_copies(self) -> list[LogRecord]:
+        """Return the first poll of each offset that no send returned, from the lowest offset up."""
+        claimed = {None, *(send.offset for send in self.sends)}
+        copies = {poll.offset: poll for poll in reversed(self.polls) if poll.offset not in claimed}
+        return sorted(copies.values(), key=get_offset)
+
+
+def group_by_message(
+    history: History, sent: Iterable[LogRecord], polled: Iterable[LogRecord]
+) -> dict[tuple[str, int], Message]:
+    messages, is_failed = defaultdict[tuple[str, int], Message](Message), (history.outcome == FAIL).tolist()
+    for send in sent:
+        message = messages[identify(send)]
+        (message.failed if is_failed[send.row] else message.sends).append(send)
+    for poll in polled:
+        messages[identify(poll)].polls.append(poll)
+    return dict(messages)
+
+
+def collect_unreceived(messages: Mapping[tuple[str, int], Message]) -> set[LogRecord]:
+    """Return the sends that returned an offset, and whose records no poll can have returned.
+
+    If a message was sent once, any copy counts. Otherwise a copy at another offset may be of another send.
+    """
+    unreceived = set[LogRecord]()
+    for message in messages.values():
+        if message.polls and len(message.sends) == 1:
+            continue
+        polled = {poll.offset for poll in message.polls}
+        if None not in polled:
+            unreceived.update(
+                send for send in message.sends if send.offset is not None and send.offset not in polled
+            )
+    return unreceived
+
+
+def identify(record: LogRecord) -> tuple[str, int]:
+    """Return the partition and the value, which identify a message."""
+    return record.key, record.value

@@ -1,0 +1,94 @@
+"""Choose which send wrote which copy of a value that was sent several times.
+
+    ann   send(a) timed out
+    bob   send(a) -> OK,  send(b) -> OK
+    cat   poll() -> [[0, a], [1, b], [2, a]]
+
+Bob's a must precede b, so it gets the offset 0, and ann's gets 2. The choice is greedy: each record, from the
+lowest offset up, goes to the send that completed first among those that can be next. If every send is an
+operation of its own, and the log is correct and was polled from its start, the result is in real-time order.
+Otherwise it is a guess, so the caller checks it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterator, Sequence
+from heapq import heappop, heappush
+
+from dscheck.consistency.deliveries.messages import Message
+from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.histories.history import NEVER, History
+
+
+def match_copies(history: History, messages: dict[tuple[str, int], Message]) -> dict[LogRecord, LogRecord]:
+    """Map sends that returned no offset to polls of their records."""
+    partitions = defaultdict[str, list[Message]](list)
+    for (key, _), message in messages.items():
+        partitions[key].append(message)
+    times = history.invoked.tolist(), history.returned.tolist()
+    return dict(pair for partition in partitions.values() for pair in _Matcher(partition, *times).match())
+
+
+class _Matcher:
+    """Visits the records of one partition in order of their offsets.
+
+    A send is *pending* until it has a record, or is *overtaken*: a send that began after its completion has
+    got a record, so its own must be lost or unread. A pending send is *ready* if it began before all other
+    pending sends had completed.
+    """
+
+    def __init__(self, messages: Sequence[Message], invoked: Sequence[int], returned: Sequence[int]) -> None:
+        self._invoked, self._returned = invoked, returned
+        self._claimed = {send for message in messages for send in message.sends if send.offset is not None}
+        self._copies = [copy for message in messages for copy in message.list_unclaimed_copies()]
+        self._copies_left = Counter(copy.value for copy in self._copies)
+        # The next three hold the sends that have no offset yet, by value.
+        self._waiting = defaultdict[int, deque[LogRecord]](deque)
+        """In order of invocation."""
+        self._ready = defaultdict[int, list[tuple[int, LogRecord]]](list)
+        """A heap, by time of completion."""
+        self._overtaken = defaultdict[int, list[LogRecord]](list)
+        sends = [send for message in messages for send in message.sends]
+        for send in sends:
+            if send.offset is None:
+                self._waiting[send.value].append(send)
+        self._pending = {send for send in sends if send in self._claimed or self._copies_left[send.value]}
+        self._by_completion = deque(sorted(self._pending, key=lambda send: returned[send.row]))
+        self._latest_start = -1
+        """The latest invocation among the sends that have a record so far."""
+
+    def match(self) -> Iterator[tuple[LogRecord, LogRecord]]:
+        """Yield pairs of a send and a poll of its record."""
+        for record in sorted([*self._claimed, *self._copies], key=lambda one: (get_offset(one), one)):
+            send = record if record in self._claimed else self._take_send(record.value)
+            if send is not None:
+                self._pending.discard(send)
+                self._latest_start = max(self._latest_start, self._invoked[send.row])
+                if send is not record:
+                    yield send, record
+
+    def _take_send(self, value: int) -> LogRecord | None:
+        """Remove and return the best send for the next copy of a value; None if the copy is a duplicate."""
+        waiting, ready, overtaken = self._waiting[value], self._ready[value], self._overtaken[value]
+        deadline = self._find_deadline()
+        while waiting and self._invoked[waiting[0].row] < deadline:
+            send = waiting.popleft()
+            heappush(ready, (self._returned[send.row], send))
+        while ready and ready[0][0] < self._latest_start:
+            overtaken.append(heappop(ready)[1])
+        self._copies_left[value] -= 1
+        if ready:
+            return heappop(ready)[1]
+        if self._copies_left[value] >= len(waiting) + len(overtaken):  # enough copies remain for all sends
+            return None
+        return waiting.popleft() if waiting else overtaken.pop()
+
+    def _find_deadline(self) -> int:
+        """Return the earliest completion of a pending send."""
+        while self._by_completion:
+            send = self._by_completion[0]
+            if send in self._pending and self._returned[send.row] >= self._latest_start:
+                return self._returned[send.row]
+            self._by_completion.popleft()
+        return NEVER

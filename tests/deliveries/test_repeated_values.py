@@ -1,0 +1,161 @@
+"""Logs in which a value is sent more than once, so that a polled record may come from several sends."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+import numpy as np
+import pytest
+
+from brute.deliveries import can_order_sends
+from dscheck import Verdict, verify
+from dscheck.histories.building import Builder
+from dscheck.histories.history import FAIL, INFO, OK, History
+from sampling import scale_count
+
+HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
+
+
+def build(script: str) -> History:
+    """Build a sequential history in which each word is a call of a new process.
+
+    `a` is a send that succeeds, `a3` one that returns the offset 3, `a?` one that times out, and `a!` one
+    that fails. `[a_b]` is a poll that returns a from the offset 0 and b from the offset 2.
+    """
+    builder = Builder()
+    for process, word in enumerate(script.split()):
+        if word[0] == "[":
+            records = [(offset, value) for offset, value in enumerate(word[1:-1]) if value != "_"]
+            builder.respond(builder.invoke(process, "poll", None), records)
+        else:
+            row, outcome = builder.invoke(process, "send", word[0]), {"?": INFO, "!": FAIL}.get(word[1:], OK)
+            builder.respond(row, int(word[1:]) if word[1:].isdigit() else None, outcome=outcome)
+    return builder.build()
+
+
+@pytest.mark.parametrize(
+    ("script", "verdict"),
+    [
+        ("b a? a [ab]", VIOLATED),
+        ("b1 a? a2 [aba]", VIOLATED),
+        ("b1 a2 [aba]", VIOLATED),
+        ("a a b [ba]", VIOLATED),
+        ("a b a [aab]", VIOLATED),
+        ("a b a [baa]", VIOLATED),
+        ("a b a [aba]", HOLDS),
+        ("a b a [_ba]", HOLDS),
+        ("a b a [aaba]", HOLDS),  # the first send is duplicated
+        ("a? a b [aba]", HOLDS),  # the first send is stored last
+        ("a? b a c [abc]", HOLDS),  # the broker recognises the retry
+        ("a! b a [aba]", HOLDS),  # the failed send is stored
+        ("a b a? [ba]", UNDECIDED),  # the first send is lost or late
+    ],
+)
+def test_the_order_of_sends(script: str, verdict: Verdict) -> None:
+    assert verify(build(script), consistency=["in-order"]).verdict is verdict
+
+
+def test_the_report_says_that_no_other_send_fits() -> None:
+    [anomaly] = verify(build("b a? a [ab]")).level_result("in-order").anomalies
+    assert anomaly.witness.sentence == (
+        "process 0 (line 1) sent b to offset 1, but process 1 (line 2) later sent a to offset 0; "
+        "the other sends of a cannot explain this order"
+    )
+
+
+def test_an_undecided_order_names_the_sends_and_the_fix() -> None:
+    sentence = verify(build("a b a? [ba]")).level_result("in-order").covered
+    assert "perhaps process 0 (line 1) sent a to offset 1" in sentence
+    assert "send unique values, or record the offset of each send" in sentence
+
+
+@pytest.mark.parametrize(
+    ("script", "unread"),
+    [("a a [a]", 1), ("a0 a1 [a]", 1), ("a? a1 [a]", 1), ("a? a [a]", 0), ("a a [aa]", 0)],
+)
+def test_each_acknowledged_send_needs_a_record_of_its_own(script: str, unread: int) -> None:
+    result = verify(build(script), consistency=["at-least-once"])
+    assert result.verdict is (UNDECIDED if unread else HOLDS)
+    assert ("1 acknowledged record unread" in result.sentence()) is bool(unread)
+
+
+def test_a_final_read_must_have_each_send_at_its_own_offset() -> None:
+    history = build("a0 a1 [a] []")
+    is_poll = history.calls("poll")
+    history = replace(
+        history,
+        process=np.where(is_poll, history.process[-1], history.process),
+        final=is_poll,
+        hints={"whole_final_polls": True},
+    )
+    assert verify(history).level_result("at-least-once").verdict is VIOLATED
+
+
+def test_lossless_requires_each_send_at_its_own_offset() -> None:
+    assert verify(build("a0 a1 b2 [a] [__b]"), consistency=["lossless"]).verdict is VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("script", "verdict"), [("a [aa] a", VIOLATED), ("a0 [_a] a?", VIOLATED), ("a [a] a [aa]", HOLDS)]
+)
+def test_a_later_send_does_not_explain_a_duplicate(script: str, verdict: Verdict) -> None:
+    assert verify(build(script), consistency=["at-most-once"]).verdict is verdict
+
+
+def simulate_producers(random: Random, sends: int) -> tuple[Builder, list[str]]:
+    """Return concurrent sends of few values to a correct log, and the log's content."""
+    builder, log, offset_rate = Builder(), [], random.choice([0, 0, 0.5])
+    unstored: dict[int, str] = {}
+    running: dict[int, int | None] = {}  # by row, the offset once it is stored
+    while sends or running:
+        choice = random.randrange(3)
+        if choice == 0 and sends and len(running) < 3:
+            sends -= 1
+            row = builder.invoke(sends, "send", value := random.choice("aabbc"))
+            unstored[row], running[row] = value, None
+        elif choice == 1 and unstored:
+            row = random.choice(list(unstored))
+            if row in running:
+                running[row] = len(log)
+            log.append(unstored.pop(row))
+        elif choice == 2 and running:
+            row = random.choice(list(running))
+            if random.random() < 0.1:
+                del running[row]
+                builder.respond(row, outcome=INFO)
+            elif running[row] is not None:
+                offset = running.pop(row)
+                builder.respond(row, offset if random.random() < offset_rate else None)
+    return builder, log
+
+
+def poll_all(builder: Builder, log: list[str | None]) -> History:
+    records = [(offset, value) for offset, value in enumerate(log) if value]
+    builder.respond(builder.invoke("consumer", "poll", None), records)
+    return builder.build()
+
+
+@pytest.mark.slow
+def test_a_correct_log_that_was_read_to_its_end_holds() -> None:
+    random = Random(1)
+    for _ in range(scale_count(2000)):
+        history = poll_all(*simulate_producers(random, random.randint(2, 30)))
+        assert verify(history, allow_vacuous=True).verdict is HOLDS, history
+
+
+@pytest.mark.slow
+def test_the_order_of_a_damaged_log_agrees_with_brute_force() -> None:
+    random, verdicts = Random(2), []
+    for _ in range(scale_count(4000)):
+        builder, log = simulate_producers(random, random.randint(3, 6))
+        for _ in range(random.randint(1, 2) if log else 0):
+            first, second = random.randrange(len(log)), random.randrange(len(log))
+            log[first], log[second] = random.choice([log[second]] * 3 + [None]), log[first]
+        log += random.sample(log, min(len(log), random.choice([0, 0, 0, 1])))
+        history = poll_all(builder, log)
+        result = verify(history, consistency=["in-order"], allow_vacuous=True).level_result("in-order")
+        if all(anomaly.name == "nonmonotonic-send" for anomaly in result.anomalies):
+            assert result.verdict is not (VIOLATED if can_order_sends(history) else HOLDS), history
+            verdicts.append(result.verdict)
+    assert verdicts.count(UNDECIDED) < len(verdicts) / 10 < verdicts.count(VIOLATED)
