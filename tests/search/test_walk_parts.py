@@ -14,7 +14,7 @@ import pytest
 
 from differential.agreement import check_trace, without_measurements
 from dscheck import Model, ModelError, Verdict, action, always, choose, explore, param, var
-from dscheck.checker.search import walk_parts, walks
+from dscheck.checker.search import walk_parts, walk_processes, walks
 from dscheck.common.cluster import Cluster
 
 pytestmark = pytest.mark.slow
@@ -96,7 +96,7 @@ def test_an_error_of_the_model_has_its_traceback() -> None:
 
 
 def test_the_part_of_a_process_that_dies_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(walk_parts.DividedWalks, "_take_part_in_child", lambda *_: os._exit(1))
+    monkeypatch.setattr(walk_processes.WalkProcesses, "_take_part_in_child", lambda *_: os._exit(1))
     first, second = (explore(Digits(), walks=100, workers=workers, **OPTIONS) for workers in (1, 2))
     assert without_measurements(first) == without_measurements(second)
 
@@ -110,7 +110,7 @@ def test_ctrl_c_keeps_the_walks_of_unfinished_parts(monkeypatch: pytest.MonkeyPa
             raise KeyboardInterrupt
 
     monkeypatch.setattr(walk_parts, "_divide", lambda *_: (range(n << 40, n + 1 << 40) for n in (1, 2)))
-    monkeypatch.setattr(walk_parts, "_GRACE_SECONDS", 600)
+    monkeypatch.setattr(walk_processes, "_GRACE_SECONDS", 600)
     result = explore(Digits(), walks=10**15, workers=2, progress=interrupt, **OPTIONS)
     assert result.stop == "interrupted"
     assert result.walks >= reported[0]

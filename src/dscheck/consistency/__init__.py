@@ -3,7 +3,8 @@
 `verify.py` reads the history, and then runs these stages:
 
     interpretation/   decides what the operations mean: their data type, keys, initial values and results
-    checks.py         selects the checkers, each of which returns one `LevelResult` per level
+    checks.py         chooses the levels
+    family_checks.py  selects the checkers, each of which returns one `LevelResult` per level
     readings.py       checks the history again wherever the input can be read in another way
     doubts/           finds out whether a result means less than it says, as when nothing was tested
     durability/       compares the final reads of a recorded run with its acknowledged writes

@@ -21,6 +21,7 @@ The modules, from the entry point down:
 
     system.py           answers the queries, and adds direct/, reduction/ and audits/ to the compiled model
     compiled_model.py   runs one of the instances.py in a run of runs/, and stores the footprint
+    divergence.py       reports a method whose runs differ although their reads were the same
     encoding.py         maps the state to slots (slot.py, slot_table.py), with networks.py and monitors/
     faults.py           defines the built-in steps for crashes and partitions
     filters/            keeps the elements that a loop ignores out of the footprint

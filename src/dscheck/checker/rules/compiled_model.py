@@ -46,6 +46,7 @@ from dscheck.checker.notation.run import Disabled, Place, Run, running
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.checker.rules.divergence import describe_divergence, hidden_state_error
 from dscheck.checker.rules.encoding import Encoding, StateView
 from dscheck.checker.rules.instances import (
     CONDITION,
@@ -69,8 +70,7 @@ from dscheck.checker.rules.runs.step_run import (
 )
 from dscheck.checker.rules.runs.tracked_run import Diverged, TrackedRun, encode_initial_states, observe_state
 from dscheck.checker.rules.slot import Observe, State
-from dscheck.checker.rules.slot_table import Slots
-from dscheck.common.errors import HiddenState, ModelError
+from dscheck.common.errors import ModelError
 from dscheck.common.limits import raise_if_out_of_memory
 
 if TYPE_CHECKING:
@@ -427,34 +427,3 @@ class CompiledModel(ABC):
             first_error, second_error = self.errors[FIRST_ERROR - first], self.errors[FIRST_ERROR - second]
             return type(first_error) is type(second_error)
         return first == second
-
-
-def describe_divergence(slots: Slots, expected: int | None, actual: int | None) -> str:
-    """Describe where two runs diverge, from the code of what each did next.
-
-    A code is the number of an observation, or -n for a choice between n options, or None if the run ended.
-    """
-    if expected is None and actual is None:
-        return "it had a different outcome"
-    return f"this time it {_describe_code(slots, actual)} where it {_describe_code(slots, expected)} before"
-
-
-def _describe_code(slots: Slots, code: int | None) -> str:
-    if code is None:
-        return "ended"
-    return f"chose between {-code} options" if code < 0 else f"observed {slots.describe(code)}"
-
-
-def hidden_state_error(
-    instance: Instance, divergence: str, surroundings: Surroundings | None = None
-) -> HiddenState:
-    """Return the error for an instance that is not a function of the state."""
-    changed = (
-        f"The model has changed {surroundings.changed}. " if surroundings and surroundings.changed else ""
-    )
-    return HiddenState(
-        f"{instance.label()} ({instance.source.__qualname__}) depends on something that is not in the state: "
-        f"{divergence}, although all its observations were the same. {changed}"
-        "Does it use a global, a mutable default, a variable of an enclosing function, the time or random "
-        "numbers? Declare such state with var(...), and use choose(...) for nondeterminism."
-    )

@@ -6,7 +6,7 @@ In the order of a call of `explore`:
     race                  with engine="auto", runs both engines at once
     checkpoint            saves a search, and resumes it
     exploration           runs one search: the engine's breadth-first search, or that of symbolic/
-    walk_parts, walks     take random walks instead
+    walks, walk_*         take random walks instead
     reduction/            merges states, by symmetry or by a @view
     temporal/             checks liveness once all states are known
     auditing              tests whether the model depends on more than its state

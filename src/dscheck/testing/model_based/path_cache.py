@@ -14,7 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
-from dscheck.checker.rules.compiled_model import hidden_state_error
+from dscheck.checker.rules.divergence import hidden_state_error
 from dscheck.checker.rules.system import System
 
 if TYPE_CHECKING:

@@ -36,7 +36,7 @@ from math import ceil
 from random import Random
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.compiled_model import describe_divergence, hidden_state_error
+from dscheck.checker.rules.divergence import describe_divergence, hidden_state_error
 from dscheck.checker.rules.instances import SYMMETRY_CHECK
 from dscheck.checker.rules.runs.footprint import DISABLED
 from dscheck.checker.rules.runs.tracked_run import Diverged

@@ -31,8 +31,8 @@ from itertools import chain
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
-from dscheck.checker.rules.compiled_model import hidden_state_error
 from dscheck.checker.rules.direct.policy import Direct, Policy
+from dscheck.checker.rules.divergence import hidden_state_error
 
 if TYPE_CHECKING:
     from dscheck._engine import DirectQuery, DirectReply

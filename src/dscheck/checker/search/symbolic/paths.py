@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from dscheck.checker.rules.compiled_model import hidden_state_error
+from dscheck.checker.rules.divergence import hidden_state_error
 from dscheck.checker.rules.slot import is_same_state, state_at
 
 if TYPE_CHECKING:

@@ -1,0 +1,44 @@
+"""The error for a method whose behaviour depends on something outside the model's state.
+
+Two runs of a method that have read the same values must go on in the same way. If one then reads `s1.term`
+where the other ended, they *diverge*. An *instance* is a method with its arguments, such as `timeout(s1)`,
+and an *observation* is one of its reads.
+"""
+
+from __future__ import annotations
+
+from dscheck.checker.rules.audits.surroundings import Surroundings
+from dscheck.checker.rules.instances import Instance
+from dscheck.checker.rules.slot_table import Slots
+from dscheck.common.errors import HiddenState
+
+
+def describe_divergence(slots: Slots, expected: int | None, actual: int | None) -> str:
+    """Describe where two runs diverge, from the code of what each did next.
+
+    A code is the number of an observation, or -n for a choice between n options, or None if the run ended.
+    """
+    if expected is None and actual is None:
+        return "it had a different outcome"
+    return f"this time it {_describe_code(slots, actual)} where it {_describe_code(slots, expected)} before"
+
+
+def _describe_code(slots: Slots, code: int | None) -> str:
+    if code is None:
+        return "ended"
+    return f"chose between {-code} options" if code < 0 else f"observed {slots.describe(code)}"
+
+
+def hidden_state_error(
+    instance: Instance, divergence: str, surroundings: Surroundings | None = None
+) -> HiddenState:
+    """Return the error for an instance that is not a function of the state."""
+    changed = (
+        f"The model has changed {surroundings.changed}. " if surroundings and surroundings.changed else ""
+    )
+    return HiddenState(
+        f"{instance.label()} ({instance.source.__qualname__}) depends on something that is not in the state: "
+        f"{divergence}, although all its observations were the same. {changed}"
+        "Does it use a global, a mutable default, a variable of an enclosing function, the time or random "
+        "numbers? Declare such state with var(...), and use choose(...) for nondeterminism."
+    )
