@@ -139,8 +139,11 @@ impl Sifter<'_> {
         }
     }
 
-    /// Moves a slot to one end of the order, then to the other, and back to the best position. It goes back
-    /// early if the cost exceeds `MAX_GROWTH`. If aborted, the slot stays where it is.
+    /// Moves a slot to one end of the order, then to the other, and back to the best position. If aborted, the
+    /// slot stays where it is.
+    ///
+    /// It goes back as soon as the cost exceeds `MAX_GROWTH`, even if that is on the way to the first end.
+    /// Trying the second end in that case too gave no smaller diagrams in `benchmarks.symbolic`.
     fn sift_slot(&mut self, slot: u32) {
         let start = self.order.iter().position(|&other| other == slot).expect("every slot has a position");
         let (mut best, mut best_cost, last) = (start, self.cost, self.order.len() - 1);
