@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
 from itertools import combinations, pairwise, permutations, product
 
 from dscheck.histories.history import History, Operation
@@ -139,37 +140,53 @@ def is_torn(history: History) -> bool:
     return False
 
 
-def can_order_sends(history: History) -> bool:
-    """Whether the records of a log with one partition can be given to its sends in real-time order.
+def can_order_sends(history: History, *, per_process: bool) -> bool:
+    """Whether the records of a log with one partition can be given to its sends in their order.
 
-    A send gets at most one record: the one whose offset it returned, if any. Of each value, as many sends get
-    one as there are records. No record precedes one whose send completed before any send of its value began.
+    A send gets at most one record: the one whose offset it returned, if any. An earlier send that timed out
+    and has no record may have stored that for it. Of each value, as many sends get one as there are records.
+    No record precedes one whose send completed before all sends of its value began.
     """
     operations = [history.operation(row) for row in range(len(history))]
     sends = [one for one in operations if one.function == "send" and one.outcome != "fail"]
     records = {record for one in operations if one.function == "poll" for record in one.result or ()}
+
+    def precedes(first: Operation, second: Operation) -> bool:
+        is_comparable = first.process == second.process or not per_process
+        return is_comparable and first.outcome == "ok" and first.returned < second.invoked
+
     choices, earliest = [], []
     for value in {send.argument for send in sends}:
         own = [send for send in sends if send.argument == value]
-        fixed = [(send, send.result) for send in own if send.result is not None]
-        others = [send for send in own if send.result is None]
-        free = {offset for offset, other in records if other == value} - {offset for _, offset in fixed}
-        size = min(len(others), len(free))
-        choices.append(
-            [
-                [*fixed, *zip(chosen, offsets, strict=True)]
-                for chosen, offsets in product(permutations(others, size), combinations(free, size))
-            ]
-        )
-        earliest += [(own[0], offset) for offset in free]
+        offsets = {offset for offset, other in records if other == value}
+        free = offsets - {send.result for send in own}
+        choices.append(list(_assign_records(own, free)))
+        earliest += [(own, offset) for offset in free]
     for choice in product(*choices):
-        placed = [pair for pairs in choice for pair in pairs]
+        placed = [entry for entries in choice for entry in entries]
+        later = [([storing], offset) for _, storing, offset in placed] + earliest
         if not any(
-            first.outcome == "ok" and first.returned < second.invoked and offset >= later_offset
-            for (first, offset), (second, later_offset) in product(placed, placed + earliest)
+            offset >= later_offset and all(precedes(first, second) for second in seconds)
+            for (first, _, offset), (seconds, later_offset) in product(placed, later)
         ):
             return True
     return False
+
+
+def _assign_records(
+    sends: list[Operation], free: set[int]
+) -> Iterator[list[tuple[Operation, Operation, int]]]:
+    """Yield each way to give the sends of one value offsets, as (send, the send that stored it, offset)."""
+    fixed = [send for send in sends if send.result is not None]
+    others = [send for send in sends if send.result is None]
+    size = min(len(others), len(free))
+    for chosen, offsets in product(permutations(others, size), combinations(free, size)):
+        unused = [send for send in others if send not in chosen and send.outcome == "info"]
+        options = ([send, *(one for one in unused if one.row < send.row)] for send in fixed)
+        for storing in product(*options):
+            if len({send.row for send in storing}) == len(storing):
+                placed = [(send, other, send.result) for send, other in zip(fixed, storing, strict=True)]
+                yield [*placed, *zip(chosen, chosen, offsets, strict=True)]
 
 
 def _compute_closure(edges: set[tuple[int, int]]) -> set[tuple[int, int]]:

@@ -17,20 +17,28 @@ from sampling import scale_count
 HOLDS, VIOLATED, UNDECIDED = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNDECIDED
 
 
-def build(script: str) -> History:
-    """Build a sequential history in which each word is a call of a new process.
+def build(script: str, *, is_one_producer: bool = False) -> History:
+    """Build a sequential history in which each word is a call, by default of a new process.
 
     `a` is a send that succeeds, `a3` one that returns the offset 3, `a?` one that times out, and `a!` one
-    that fails. `[a_b]` is a poll that returns a from the offset 0 and b from the offset 2.
+    that fails. `ab` is a transaction of two sends. `[a_b]` is a poll that returns a from the offset 0 and b
+    from the offset 2, and `(ab)` one that returns no offsets.
     """
     builder = Builder()
-    for process, word in enumerate(script.split()):
-        if word[0] == "[":
-            records = [(offset, value) for offset, value in enumerate(word[1:-1]) if value != "_"]
-            builder.respond(builder.invoke(process, "poll", None), records)
+    for number, word in enumerate(script.split()):
+        if word[0] in "[(":
+            records = [(at if word[0] == "[" else None, x) for at, x in enumerate(word[1:-1]) if x != "_"]
+            builder.respond(builder.invoke(number, "poll", None), records)
+            continue
+        values = word.rstrip("?!-0123456789")
+        process, ending = "producer" if is_one_producer else number, word[len(values) :]
+        outcome = {"?": INFO, "!": FAIL}.get(ending, OK)
+        if len(values) > 1:
+            steps = tuple(("send", None, value) for value in values)
+            builder.respond(builder.invoke(process, "txn", steps), outcome=outcome)
         else:
-            row, outcome = builder.invoke(process, "send", word[0]), {"?": INFO, "!": FAIL}.get(word[1:], OK)
-            builder.respond(row, int(word[1:]) if word[1:].isdigit() else None, outcome=outcome)
+            offset = int(ending) if ending and outcome == OK else None
+            builder.respond(builder.invoke(process, "send", values), offset, outcome=outcome)
     return builder.build()
 
 
@@ -48,12 +56,33 @@ def build(script: str) -> History:
         ("a b a [aaba]", HOLDS),  # the first send is duplicated
         ("a? a b [aba]", HOLDS),  # the first send is stored last
         ("a? b a c [abc]", HOLDS),  # the broker recognises the retry
+        ("a? b1 a0 [ab]", HOLDS),  # and returns the offset of the first attempt
+        ("a? b1 a0 [aba]", VIOLATED),  # the attempt is needed for the other copy
+        ("a? b2 a0 a1 [aab]", VIOLATED),  # one attempt explains only one offset
+        ("b1 a? a0 [ab]", VIOLATED),
+        ("a-1 b-1 [ab]", HOLDS),  # Kafka's reply if it does not know the offset
         ("a! b a [aba]", HOLDS),  # the failed send is stored
         ("a b a? [ba]", UNDECIDED),  # the first send is lost or late
     ],
 )
 def test_the_order_of_sends(script: str, verdict: Verdict) -> None:
     assert verify(build(script), consistency=["in-order"]).verdict is verdict
+    history = replace(build(script, is_one_producer=True), ordered_in_time=False)
+    for level in ("in-order", "session-ordered"):
+        assert verify(history, consistency=[level]).verdict is verdict
+
+
+def test_sends_whose_offsets_kafka_does_not_know_are_linearizable() -> None:
+    assert verify(build("a-1 b-1 [ab]"), consistency=["linearizable"]).verdict is HOLDS
+
+
+def test_the_first_copy_of_a_duplicate_counts_beside_repeated_values() -> None:
+    """Bob's b must be the first, to precede his a. Then ann's b follows her c."""
+    builder = Builder()
+    for process, value in [("ann", "b"), ("bob", "b"), ("ann", "c"), ("bob", "a")]:
+        builder.respond(builder.invoke(process, "send", value))
+    builder.respond(builder.invoke("cat", "poll", None), list(enumerate("bacba")))
+    assert verify(builder.build(), consistency=["session-ordered"]).verdict is not HOLDS
 
 
 def test_the_report_says_that_no_other_send_fits() -> None:
@@ -72,7 +101,20 @@ def test_an_undecided_order_names_the_sends_and_the_fix() -> None:
 
 @pytest.mark.parametrize(
     ("script", "unread"),
-    [("a a [a]", 1), ("a0 a1 [a]", 1), ("a? a1 [a]", 1), ("a? a [a]", 0), ("a a [aa]", 0)],
+    [
+        ("a a [a]", 1),
+        ("a0 a1 [a]", 1),
+        ("a? a1 [a]", 1),
+        ("a? a [a]", 0),
+        ("a a [aa]", 0),
+        ("a0 a0 [a]", 1),
+        ("a0 a1 (a)", 1),
+        ("a a (a) (a)", 1),
+        ("a0 a1 (aa)", 0),
+        ("ab? ab [aab]", 1),
+        ("ab? ab? ab [aab]", 1),
+        ("ab? ab [ab]", 0),
+    ],
 )
 def test_each_acknowledged_send_needs_a_record_of_its_own(script: str, unread: int) -> None:
     result = verify(build(script), consistency=["at-least-once"])
@@ -80,8 +122,9 @@ def test_each_acknowledged_send_needs_a_record_of_its_own(script: str, unread: i
     assert ("1 acknowledged record unread" in result.sentence()) is bool(unread)
 
 
-def test_a_final_read_must_have_each_send_at_its_own_offset() -> None:
-    history = build("a0 a1 [a] []")
+@pytest.mark.parametrize("sends", ["a0 a1", "a b"])
+def test_a_final_read_must_have_each_acknowledged_record(sends: str) -> None:
+    history = build(f"{sends} [a] []")
     is_poll = history.calls("poll")
     history = replace(
         history,
@@ -90,6 +133,23 @@ def test_a_final_read_must_have_each_send_at_its_own_offset() -> None:
         hints={"whole_final_polls": True},
     )
     assert verify(history).level_result("at-least-once").verdict is VIOLATED
+
+
+def test_lossless_is_undecided_if_an_unread_record_has_no_offset() -> None:
+    assert verify(build("a0 b c2 [a_c]"), consistency=["lossless"]).verdict is UNDECIDED
+    assert verify(build("a0 b1 [a]"), consistency=["lossless"]).verdict is HOLDS
+
+
+@pytest.mark.parametrize("retry", ["a0", "a", "a?"])
+def test_a_later_retry_does_not_explain_the_poll_of_a_failed_send(retry: str) -> None:
+    [anomaly] = verify(build(f"a! [a] {retry}")).level_result("at-most-once").anomalies
+    assert anomaly.name == "G1a"
+    assert verify(build(f"a! {retry} [a]")).verdict is HOLDS
+
+
+def test_two_sends_must_not_return_one_offset() -> None:
+    anomaly = verify(build("a0 a0 [a]")).level_result("in-order").anomalies[0]
+    assert anomaly.witness.sentence == "process 0 (line 1) and process 1 (line 2) both sent a to offset 0"
 
 
 def test_lossless_requires_each_send_at_its_own_offset() -> None:
@@ -108,11 +168,14 @@ def simulate_producers(random: Random, sends: int) -> tuple[Builder, list[str]]:
     builder, log, offset_rate = Builder(), [], random.choice([0, 0, 0.5])
     unstored: dict[int, str] = {}
     running: dict[int, int | None] = {}  # by row, the offset once it is stored
+    processes: list[int] = []  # by row
     while sends or running:
         choice = random.randrange(3)
         if choice == 0 and sends and len(running) < 3:
             sends -= 1
-            row = builder.invoke(sends, "send", value := random.choice("aabbc"))
+            process = min({0, 1, 2} - {processes[row] for row in running})
+            row = builder.invoke(process, "send", value := random.choice("aabbc"))
+            processes.append(process)
             unstored[row], running[row] = value, None
         elif choice == 1 and unstored:
             row = random.choice(list(unstored))
@@ -145,17 +208,19 @@ def test_a_correct_log_that_was_read_to_its_end_holds() -> None:
 
 
 @pytest.mark.slow
-def test_the_order_of_a_damaged_log_agrees_with_brute_force() -> None:
+@pytest.mark.parametrize("level", ["in-order", "session-ordered"])
+def test_the_order_of_a_damaged_log_agrees_with_brute_force(level: str) -> None:
     random, verdicts = Random(2), []
-    for _ in range(scale_count(4000)):
+    for _ in range(scale_count(2000)):
         builder, log = simulate_producers(random, random.randint(3, 6))
         for _ in range(random.randint(1, 2) if log else 0):
             first, second = random.randrange(len(log)), random.randrange(len(log))
             log[first], log[second] = random.choice([log[second]] * 3 + [None]), log[first]
         log += random.sample(log, min(len(log), random.choice([0, 0, 0, 1])))
         history = poll_all(builder, log)
-        result = verify(history, consistency=["in-order"], allow_vacuous=True).level_result("in-order")
+        result = verify(history, consistency=[level], allow_vacuous=True).level_result(level)
         if all(anomaly.name == "nonmonotonic-send" for anomaly in result.anomalies):
-            assert result.verdict is not (VIOLATED if can_order_sends(history) else HOLDS), history
+            is_in_order = can_order_sends(history, per_process=level == "session-ordered")
+            assert result.verdict is not (VIOLATED if is_in_order else HOLDS), history
             verdicts.append(result.verdict)
-    assert verdicts.count(UNDECIDED) < len(verdicts) / 10 < verdicts.count(VIOLATED)
+    assert verdicts.count(UNDECIDED) < verdicts.count(VIOLATED) < verdicts.count(HOLDS)

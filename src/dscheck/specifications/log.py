@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 from itertools import pairwise
-from typing import Any
+from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.specifications.collection import format_elements
 from dscheck.specifications.equality import same
 from dscheck.specifications.functions import ArgumentKind, Effect, Function, ResultKind, writer
 from dscheck.specifications.specification import REFUSED, UNKNOWN, Call, OneOf, Specification, format_literal
+
+NO_OFFSET: Final = -1
+"""What a send to Kafka returns if the offset is unknown, as with `acks=0`."""
 
 
 class Log(Specification):
@@ -70,7 +73,7 @@ class Log(Specification):
         if call.function == "commit":
             return state
         if call.function == "send":
-            offset = None if call.result is UNKNOWN else call.result
+            offset = None if call.result is UNKNOWN or same(call.result, NO_OFFSET) else call.result
             after = (*records, (offset, call.argument))
             return (after, positions) if _has_increasing_offsets(after) else REFUSED
         others = tuple((process, index) for process, index in positions if not same(process, call.process))

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
@@ -41,6 +41,8 @@ class IndexedLog:
         self.acknowledged = [send for send in self.sent if is_ok[send.row] and send.offset is not None]
         """The successful sends that returned an offset."""
         self.polled_without_offset = [poll for poll in self.polled if poll.offset is None]
+        self.consumers = dict(zip(self.polled, self._identify_consumers(), strict=True))
+        """For each poll, a value that is equal for those of one process and partition between two resets."""
         self.successive_polls = list(self._pair_successive_polls())
         """The pairs of records that one consumer received one after the other from one partition, without a
         reset of its position in between. The consumer has *passed* all offsets between the two."""
@@ -78,16 +80,24 @@ class IndexedLog:
         return {edge.before: edge.after for edge in transactions.list_write_reads(self.unique_sends, polled)}
 
     @cached_property
+    def indeterminate_batches(self) -> dict[int, list[LogRecord]]:
+        """By row, the sends of each indeterminate operation that has several."""
+        by_row, is_indeterminate = (
+            defaultdict[int, list[LogRecord]](list),
+            (self.history.outcome == INFO).tolist(),
+        )
+        for send in self.sent:
+            if is_indeterminate[send.row]:
+                by_row[send.row].append(send)
+        return {row: sends for row, sends in by_row.items() if len(sends) > 1}
+
+    @cached_property
     def observed_batches(self) -> dict[int, list[LogRecord]]:
-        """By row, the sends of each indeterminate operation that has several, of which some were polled.
+        """The `indeterminate_batches` of which some send was polled.
 
         Such an operation must have committed, so its other records must be in the log too.
         """
-        by_row = defaultdict[int, list[LogRecord]](list)
-        for send in self.sent:
-            if self.history.outcome[send.row] == INFO:
-                by_row[send.row].append(send)
-        batches = ((row, sends) for row, sends in by_row.items() if len(sends) > 1)
+        batches = self.indeterminate_batches.items()
         return {row: sends for row, sends in batches if any(send in self.first_polls for send in sends)}
 
     @cached_property
@@ -101,7 +111,16 @@ class IndexedLog:
         return [*self.acknowledged, *polled]
 
     def _pair_successive_polls(self) -> Iterator[tuple[LogRecord, LogRecord]]:
-        """Yield each pair of records that one consumer polled from one partition in succession.
+        """Yield each pair of records with offsets that one consumer polled in succession."""
+        latest = dict[Hashable, LogRecord]()
+        for poll, consumer in self.consumers.items():
+            before = latest.get(consumer)
+            if before is not None and before.offset is not None and poll.offset is not None:
+                yield before, poll
+            latest[consumer] = poll
+
+    def _identify_consumers(self) -> list[Hashable]:
+        """Return the `consumers` of the polls, in their order.
 
         A consumer's position is reset by an assign, a seek or a failed poll, whose records may be polled
         again. After an indeterminate operation it may be reset at any time. So may every consumer's if any
@@ -117,7 +136,7 @@ class IndexedLog:
             resets[:] = False
         resets |= mark_polls(history) & (history.outcome == FAIL)
         resets |= history.calls("subscribe").any()
-        # An *epoch* of a process is the time between two of its resets. Only polls of one epoch are paired.
+        # An *epoch* of a process is the time between two of its resets.
         epochs: Counter[int] = Counter()  # by process, the number of resets so far
         indeterminate: set[int] = set()
         consumers: list[tuple[int, int]] = []  # by row, the process and its epoch
@@ -127,14 +146,9 @@ class IndexedLog:
             consumers.append((process, epochs[process]))
             if outcome == INFO:
                 indeterminate.add(process)
-        # The last poll for each consumer, partition and, in Maelstrom, the assign that added the partition.
-        latest = dict[tuple[tuple[int, int], str, int | None], LogRecord]()
-        for poll in self.polled:
-            consumer = consumers[poll.row], poll.key, kept_since.get((poll.row, poll.key))
-            before = latest.get(consumer)
-            if before is not None and before.offset is not None and poll.offset is not None:
-                yield before, poll
-            latest[consumer] = poll
+        return [
+            (*consumers[poll.row], poll.key, kept_since.get((poll.row, poll.key))) for poll in self.polled
+        ]
 
     def format_send(self, send: LogRecord) -> str:
         return f"{self.format_client(send)} sent {self.format_value(send)} to {format_offset(send)}"

@@ -49,21 +49,6 @@ def find_unpolled_below_furthest(log: IndexedLog) -> Iterator[Occurrence]:
     )
 
 
-def count_unread(log: IndexedLog) -> int:
-    """Count the sends that are known to be committed, and for which the polls returned no record.
-
-    A send that returned no offset may have any copy of its value that no other send claims. That includes the
-    copy of an attempt that timed out, because a broker may store a retried message only once.
-    """
-    is_ok, count = (log.history.outcome == OK).tolist(), len(log.unreceived)
-    for message in log.messages.values():
-        sends = message.list_sends_without_offset()
-        if committed := sum(is_ok[send.row] or send.row in log.observed_batches for send in sends):
-            without_offset = sum(poll.offset is None for poll in message.polls)
-            count += max(0, committed - len(message.list_unclaimed_copies()) - without_offset)
-    return count
-
-
 def _find_passed(log: IndexedLog) -> dict[LogRecord, LogRecord]:
     """Map each missing send to a poll of another record at its offset, or of the next record beyond it."""
     by_offset = {(poll.key, poll.offset): poll for poll in log.polled}
@@ -156,7 +141,7 @@ def compare_final_polls(log: IndexedLog) -> MissingRecords:
     if history.final is None or not history.metadata.has_whole_final_polls:
         return missing
     reads = _collect_final_reads(log)
-    for send in log.acknowledged:
+    for send in (send for send in log.sent if history.outcome[send.row] == OK):
         later = [
             (first, last) for first, last in reads if history.returned[send.row] < history.invoked[first]
         ]
@@ -181,7 +166,14 @@ def _collect_final_reads(log: IndexedLog) -> dict[tuple[int, int], set[LogRecord
             records[int(history.process[record.row])].append(record)
     nonempty = {record.row for record in log.polled}
     return {
-        (polls[0], polls[-1]): collect_unreceived(group_by_message(history, log.sent, records[process]))
+        (polls[0], polls[-1]): _collect_lacking(log, records[process])
         for process, polls in rows.items()
         if polls[-1] not in nonempty
     }
+
+
+def _collect_lacking(log: IndexedLog, polls: list[LogRecord]) -> set[LogRecord]:
+    """Return the sends whose records are certainly not among these polls."""
+    messages = group_by_message(log.history, log.sent, polls)
+    absent = (send for message in messages.values() if not message.polls for send in message.sends)
+    return collect_unreceived(messages).union(absent)

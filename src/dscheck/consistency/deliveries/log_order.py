@@ -21,7 +21,11 @@ def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
         other = by_offset.setdefault((record.key, record.offset), record)
         # The sends come first in this loop. Two sends must not share an offset, even with equal values.
         is_second_send = number < len(log.acknowledged) and other is not record
-        if is_second_send or other.value != record.value:
+        if is_second_send and other.value == record.value:
+            clients = f"{log.format_client(other)} and {log.format_client(record)}"
+            sentence = f"{clients} both sent {log.format_value(record)} to {format_offset(record)}"
+            yield Occurrence("inconsistent-offsets", sentence, (other, record))
+        elif other.value != record.value:
             sentence = (
                 f"{format_offset(record)} holds {log.format_value(other)} according to "
                 f"{log.format_client(other)}, but {log.format_value(record)} according to "

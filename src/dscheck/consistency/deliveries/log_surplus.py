@@ -18,22 +18,28 @@ def find_surplus_records(log: IndexedLog) -> list[Occurrence]:
     """Find values that are at more offsets than they had sends, or that were polled before their send."""
     occurrences = []
     for message in log.messages.values():
-        if not message.sends and message.polls:
+        if message.polls and not message.sends:
             occurrences.append(_report_unsent(log, message))
         elif message.polls and (duplicate := _find_duplicate(log, message)):
             occurrences.append(duplicate)
-    history = log.history
-    if not history.ordered_in_time:
-        return occurrences
-    # The sends are in order of invocation, so the earliest send of each message stays in the map. A poll
-    # without any send is compared with itself below, and so is not reported a second time.
-    first_sends = {identify(send): send for send in reversed(log.sent)}
+    return [*occurrences, *_find_early_polls(log)] if log.history.ordered_in_time else occurrences
+
+
+def _find_early_polls(log: IndexedLog) -> Iterator[Occurrence]:
+    """Find polls that completed before the first send of their value that did not fail began."""
+    invoked, returned = log.history.invoked.tolist(), log.history.returned.tolist()
     for poll in log.polled:
-        first = first_sends.get(identify(poll), poll)
-        if history.returned[poll.row] < history.invoked[first.row]:
-            sentence = f"{log.format_poll(poll)}, which {log.format_client(first)} had not begun to send"
-            occurrences.append(Occurrence("unexpected", sentence, (poll, first)))
-    return occurrences
+        message = log.messages[identify(poll)]
+        if message.sends and returned[poll.row] >= invoked[message.sends[0].row]:
+            continue
+        if message.failed and invoked[message.failed[0].row] <= returned[poll.row]:
+            if message.sends:  # otherwise it is reported as a message that has only failed sends
+                yield _report_aborted(log, poll, message.failed[0])
+        elif attempts := message.sends or message.failed:
+            sentence = (
+                f"{log.format_poll(poll)}, which {log.format_client(attempts[0])} had not begun to send"
+            )
+            yield Occurrence("unexpected", sentence, (poll, attempts[0]))
 
 
 def _report_unsent(log: IndexedLog, message: Message) -> Occurrence:
@@ -41,7 +47,10 @@ def _report_unsent(log: IndexedLog, message: Message) -> Occurrence:
     poll = message.polls[0]
     if not message.failed:
         return Occurrence("unexpected", f"{log.format_poll(poll)}, which was never sent", (poll,))
-    failed = message.failed[-1]
+    return _report_aborted(log, poll, message.failed[-1])
+
+
+def _report_aborted(log: IndexedLog, poll: LogRecord, failed: LogRecord) -> Occurrence:
     sentence = f"{log.format_poll(poll)}, which {log.format_client(failed)} failed to send"
     return Occurrence("G1a", sentence, (failed, poll))
 

@@ -24,9 +24,10 @@ from dscheck.consistency.deliveries.log_order import find_inconsistent_offsets, 
 from dscheck.consistency.deliveries.log_surplus import find_precommitted_reads, find_surplus_records
 from dscheck.consistency.deliveries.messages import identify
 from dscheck.consistency.deliveries.records import LogRecord
-from dscheck.consistency.deliveries.send_order import explain_unknown_order, find_nonmonotonic_sends
+from dscheck.consistency.deliveries.send_order import SendOrder
+from dscheck.consistency.deliveries.unread import count_unread, mark_committed
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
-from dscheck.histories.history import INFO, History
+from dscheck.histories.history import INFO, OK, History
 from dscheck.histories.values import NIL
 
 _INFORMAL_NAMES: Final = {
@@ -69,7 +70,7 @@ class LogChecker:
     @cached_property
     def unpolled_count(self) -> int:
         """The number of records that no poll returned, although they are known to be committed."""
-        return log_losses.count_unread(self._log)
+        return count_unread(self._log, mark_committed(self._log))
 
     def find_lost(self) -> Finding:
         """Find acknowledged records that consumers passed without polling them."""
@@ -89,8 +90,15 @@ class LogChecker:
         passed the record. If bob polls offset 0, carl polls offset 2, and no poll returns the record at
         offset 1, only this method reports that record.
         """
-        finding = self._summarise(log_losses.find_unpolled_below_furthest(self._log))
-        return Finding(inconclusive="no record was polled") if self.is_vacuous else finding
+        log = self._log
+        if self.is_vacuous:
+            return Finding(inconclusive="no record was polled")
+        finding = self._summarise(log_losses.find_unpolled_below_furthest(log))
+        unplaced = count_unread(log, log.history.outcome == OK) - len(log.unreceived)
+        if finding.anomalies or not unplaced:
+            return finding
+        problem = f"the offsets do not show whether polling reached {plural(unplaced, 'unread record')}"
+        return Finding(inconclusive=f"{problem}: poll every partition to its end, and record all offsets")
 
     def find_duplicates(self) -> Finding:
         """Find records that were polled more often than they were sent, or before they were committed."""
@@ -134,11 +142,11 @@ class LogChecker:
     def find_reorderings(self, *, per_process: bool = False) -> Finding:
         """Find disagreements about the order of records; `per_process` ignores real time between sends."""
         log = self._log
-        per_process = per_process or not log.history.ordered_in_time
+        sends = SendOrder(log, per_process=per_process or not log.history.ordered_in_time)
         finding = self._summarise(
             [
                 *find_inconsistent_offsets(log),
-                *find_nonmonotonic_sends(log, per_process=per_process),
+                *sends.find_violations(),
                 *find_nonconsecutive_polls(log),
             ]
         )
@@ -146,7 +154,7 @@ class LogChecker:
             return finding
         has_order = len(log.sent) > 1 or len(log.polled) > 1
         reason = self._request_offsets(log.polled_without_offset) if has_order else None
-        return Finding(inconclusive=reason or explain_unknown_order(log, per_process=per_process))
+        return Finding(inconclusive=reason or sends.explain_doubt())
 
     def _request_offsets(self, polls: Iterable[LogRecord]) -> str | None:
         """Return the reason why these polls, which lack offsets, leave a check undecided; None if empty."""

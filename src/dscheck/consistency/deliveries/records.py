@@ -25,6 +25,7 @@ import numpy.typing as npt
 
 from dscheck.histories.history import OK, History, Operation
 from dscheck.histories.values import NIL
+from dscheck.specifications.log import NO_OFFSET
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import format_literal
 
@@ -141,7 +142,7 @@ def _parse_steps(operation: Operation) -> Iterator[tuple[str, Any, int | None, A
             # Only a send that succeeded has [offset, value] in place of the plain value.
             if is_ok and _is_record(value):
                 offset, value = value
-            yield step, key, offset, value
+            yield step, key, None if offset == NO_OFFSET else offset, value
         elif step == "poll" and is_ok and operands and (polled := operands[0]):
             by_key = polled.items() if isinstance(polled, Mapping) else [(operation.key, polled)]
             for key, pairs in by_key:

@@ -5,25 +5,26 @@
 If a send returned no offset, a poll of its value shows where it is. That is ambiguous if the value was sent
 more than once, so the check has two parts:
 
-* `find_nonmonotonic_sends` reports only what is out of order whichever send wrote which copy.
-* `explain_unknown_order` tries one assignment of copies to sends. If that is in order, the level holds.
+* `SendOrder.find_violations` reports only what is out of order whichever send wrote which copy.
+* `SendOrder.explain_doubt` tries one assignment of copies to sends. If that is in order, the level holds.
 
 Between the two, the verdict is undecided. Both assume that the log has no more duplicates than the counts
-prove. Each `send` or `poll` below is one record, whose `key` is its partition and whose `row` is its
-operation.
+prove. Each `send` below is one record, whose `key` is its partition and whose `row` is its operation. A
+*message* is a partition and a value, and its *unclaimed copies* are at the offsets that no send returned.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
-from dscheck.consistency.deliveries.messages import Message
+from dscheck.consistency.deliveries.messages import Message, identify
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
 from dscheck.consistency.deliveries.send_matching import match_copies
-from dscheck.histories.history import OK, History
+from dscheck.histories.history import NEVER
 
 
 class _Placement(NamedTuple):
@@ -32,150 +33,180 @@ class _Placement(NamedTuple):
     send: LogRecord
     record: LogRecord
     is_bound: bool = False
-    """Whether this only bounds the offsets of several sends of one value; see `_list_upper_bounds`."""
+    """Whether this only bounds the offsets of several sends of one value; see `_list_bounds`."""
 
     @property
     def offset(self) -> int:
         return get_offset(self.record)
 
 
-def find_nonmonotonic_sends(log: IndexedLog, *, per_process: bool) -> Iterator[Occurrence]:
-    """Find sends whose offset is not above that of a send that preceded them.
+class _Inversion(NamedTuple):
+    """Two sends of which the later is not at a higher offset."""
 
-    With `per_process`, a send precedes only the later sends of its own process.
+    before: _Placement
+    after: _Placement
+
+
+class SendOrder:
+    """Compares the order of a log's sends with that of their offsets.
+
+    A send precedes the later sends of its operation, and those that began after it had completed. With
+    `per_process`, the latter must be of the same process.
     """
-    history, known = log.history, _place_sends(log, _find_certain_copies(log))
-    inversions = list(_compare_by_sender(history, known, per_process=per_process))
-    if not per_process:
-        messages = log.messages_with_unclaimed_copies
-        lower = [bound for message in messages for bound in _list_lower_bounds(history, message)]
-        upper = [bound for message in messages for bound in _list_upper_bounds(message)]
-        inversions += _compare_by_real_time(history, [*known, *lower], [*known, *upper])
-    for before, after in sorted(inversions, key=lambda pair: pair[1].send.row):
-        sentence = _format_inversion(log, before, after)
-        if bounds := [log.format_value(one.send) for one in (before, after) if one.is_bound]:
-            sentence += f"; the other sends of {' and '.join(bounds)} cannot explain this order"
-        yield Occurrence(
-            "nonmonotonic-send", sentence, (before.send, before.record, after.send, after.record)
+
+    def __init__(self, log: IndexedLog, *, per_process: bool) -> None:
+        history = log.history
+        self._log, self._invoked, self._returned = log, history.invoked.tolist(), history.returned.tolist()
+        self._senders = history.process.tolist() if per_process else [0] * len(history)
+        """By row, a number that is equal for the operations that are compared with each other."""
+        self._ambiguous: list[Message] = []
+        """The messages of which it is open which send wrote which copy."""
+        self._certain_copies: dict[LogRecord, LogRecord] = {}
+        """For the other messages, a poll of the record of each send that returned no offset."""
+        self._first_copies: list[_Placement] = []
+        for message in log.messages_with_unclaimed_copies:
+            sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
+            is_only_attempt = len(message.sends) + len(message.failed) == 1
+            if len(sends) == 1 and (len(copies) == 1 or is_only_attempt):  # of duplicates, the first counts
+                self._certain_copies[sends[0]] = copies[0]
+                continue
+            if sends:
+                self._ambiguous.append(message)
+            if message.sends and len(copies) > len(sends):
+                self._first_copies += self._bound_first_copy(message, copies[0])
+
+    def find_violations(self) -> Iterator[Occurrence]:
+        """Find the sends that are certainly out of order."""
+        bounds = [pair for message in self._ambiguous for pair in self._list_bounds(message)]
+        lower = [lower for lower, _ in bounds]
+        upper = [upper for _, upper in bounds] + self._first_copies
+        for before, after in self._find_inversions(self._certain_copies, lower, upper):
+            sentence = self._format(before, after)
+            if values := [self._log.format_value(one.send) for one in (before, after) if one.is_bound]:
+                sentence += f"; the other sends of {' and '.join(values)} cannot explain this order"
+            records = (before.send, before.record, after.send, after.record)
+            yield Occurrence("nonmonotonic-send", sentence, records)
+
+    def explain_doubt(self) -> str | None:
+        """Return why the order is unknown; None if an assignment of copies to sends is in order."""
+        if not self._ambiguous:
+            return None
+        due = [placement for message in self._ambiguous for placement in self._list_due_copies(message)]
+        copies = match_copies(self._log.history, self._log.messages) | self._certain_copies
+        inversions = self._find_inversions(copies, due, self._first_copies)
+        if not inversions:
+            return None
+        return (
+            f"perhaps {self._format(*inversions[0])}. Equal values hide which send wrote which record: "
+            "send unique values, or record the offset of each send"
         )
 
+    # -- what is known of a message whose sends are indistinguishable
 
-def explain_unknown_order(log: IndexedLog, *, per_process: bool) -> str | None:
-    """Return why the order of the sends is unknown; None if an assignment of copies to sends is in order."""
-    history = log.history
-    ambiguous = [message for message in log.messages_with_unclaimed_copies if _is_ambiguous(message)]
-    if not ambiguous:
-        return None
-    placed = _place_sends(log, match_copies(history, log.messages))
-    inversions = list(_compare_by_sender(history, placed, per_process=per_process))
-    if not per_process:
-        due = [placement for message in ambiguous for placement in _list_due_copies(history, message)]
-        inversions += _compare_by_real_time(history, [*placed, *due], placed)
-    if not inversions:
-        return None
-    return (
-        f"perhaps {_format_inversion(log, *inversions[0])}. Equal values hide which send wrote which record: "
-        "send unique values, or record the offset of each send"
-    )
+    def _list_bounds(self, message: Message) -> Iterator[tuple[_Placement, _Placement]]:
+        """Yield lower and upper bounds on the offsets of the sends that returned none.
 
+        Suppose that three sends have the copies at 2, 5 and 7. Those at 2 and 5 have different sends, of
+        which one is not the first. So the second send, or one that began later, is at or below 5: an upper
+        bound. Likewise the second last to complete, or one that completed earlier, is at or above 5. Each
+        copy that may be a duplicate, or of another sender, loosens the bounds by one copy.
+        """
+        sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
+        for own in self._group_by_sender(sends):
+            foreign = max(len(sends), len(copies)) - len(own)
+            latest_first = sorted(own, key=lambda send: -self._returned[send.row])
+            for index in range(len(copies) - foreign):
+                yield (
+                    _Placement(latest_first[index], copies[-1 - foreign - index], len(message.sends) > 1),
+                    _Placement(own[index], copies[foreign + index], len(message.sends) > 1),
+                )
 
-def _is_ambiguous(message: Message) -> bool:
-    """Whether it is open which copy a send without an offset wrote. Of duplicates, the first counts."""
-    count = len(message.list_sends_without_offset())
-    has_other_attempts = len(message.sends) + len(message.failed) > 1
-    return count > 1 or (count == 1 and has_other_attempts and len(message.list_unclaimed_copies()) > 1)
+    def _bound_first_copy(self, message: Message, copy: LogRecord) -> list[_Placement]:
+        """Return an upper bound for a duplicated message: no copy is older than the first attempt."""
+        attempts = sorted(message.sends + message.failed, key=lambda send: send.row)
+        has_one_sender = len(self._group_by_sender(attempts)) == 1
+        return [_Placement(attempts[0], copy, len(message.sends) > 1)] if has_one_sender else []
 
+    def _list_due_copies(self, message: Message) -> Iterator[_Placement]:
+        """Pair the nth successful send with the nth copy, which exists by its completion unless one is lost.
 
-def _find_certain_copies(log: IndexedLog) -> dict[LogRecord, LogRecord]:
-    """Map each send that has no offset and no ambiguity to a poll of its record."""
-    return {
-        send: message.list_unclaimed_copies()[0]
-        for message in log.messages_with_unclaimed_copies
-        if not _is_ambiguous(message)
-        for send in message.list_sends_without_offset()
-    }
+        After `send(a) -> OK, send(b) -> OK, send(a) timed out`, the log [b, a] is in order if the first a is
+        lost. But at-least-once sees a copy for each successful send, so both levels must not hold together.
+        """
+        sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
+        successful = [send for send in sends if self._returned[send.row] != NEVER]
+        if len(copies) >= len(successful):
+            for own in self._group_by_sender(sorted(successful, key=lambda send: self._returned[send.row])):
+                yield from map(_Placement, own, copies)
 
+    def _group_by_sender(self, sends: Sequence[LogRecord]) -> list[list[LogRecord]]:
+        groups = defaultdict[int, list[LogRecord]](list)
+        for send in sends:
+            groups[self._senders[send.row]].append(send)
+        return list(groups.values())
 
-def _place_sends(log: IndexedLog, copies: Mapping[LogRecord, LogRecord]) -> list[_Placement]:
-    """Return the sends that returned an offset or have one of these copies, in order of invocation."""
-    placements = (_Placement(send, copies.get(send, send)) for send in log.sent)
-    return [placement for placement in placements if placement.record.offset is not None]
+    # -- comparisons
 
+    def _find_inversions(
+        self, copies: Mapping[LogRecord, LogRecord], lower: Sequence[_Placement], upper: Sequence[_Placement]
+    ) -> list[_Inversion]:
+        """Compare the sends that returned an offset or have one of `copies`, and the bounds on others."""
+        placements = (_Placement(send, copies.get(send, send)) for send in self._log.sent)
+        placed = [placement for placement in placements if placement.record.offset is not None]
+        inversions = list(self._compare_operations([*placed, *lower], [*placed, *upper]))
+        if attempts := self._find_storing_attempts([inversion.after.record for inversion in inversions]):
+            later = (one._replace(send=attempts.get(one.record, one.send)) for one in placed)
+            inversions = list(self._compare_operations([*placed, *lower], [*later, *upper]))
+        by_operation = sorted(placed, key=lambda one: (one.send.row, one.send.key))
+        inversions += (
+            _Inversion(before, after)
+            for before, after in pairwise(by_operation)
+            if (before.send.row, before.send.key) == (after.send.row, after.send.key)
+            and after.offset <= before.offset
+        )
+        return sorted(inversions, key=lambda inversion: inversion.after.send.row)
 
-def _list_upper_bounds(message: Message) -> list[_Placement]:
-    """Pair sends with copies, so that the send or one that began later is at or below the copy.
+    def _compare_operations(
+        self, earlier: Sequence[_Placement], later: Sequence[_Placement]
+    ) -> Iterator[_Inversion]:
+        """Yield each of `later` that is not above all of `earlier` that had completed when it began."""
+        invoked, returned, senders = self._invoked, self._returned, self._senders
+        by_completion = deque(sorted(earlier, key=lambda placement: returned[placement.send.row]))
+        highest: dict[tuple[int, str], _Placement] = {}  # by sender and partition, among the completed sends
+        for after in sorted(later, key=lambda placement: placement.send.row):
+            while by_completion and returned[by_completion[0].send.row] < invoked[after.send.row]:
+                completed = by_completion.popleft()
+                group = senders[completed.send.row], completed.send.key
+                if completed.offset > highest.setdefault(group, completed).offset:
+                    highest[group] = completed
+            before = highest.get((senders[after.send.row], after.send.key))
+            if before is not None and after.offset <= before.offset:
+                yield _Inversion(before, after)
 
-    If the copies are at 2, 5 and 7, then those at 2 and 5 have different sends, of which at least one is not
-    the first. So the second send is paired with 5. Each duplicate moves the pairs up by one copy. The first
-    attempt is always paired with the lowest copy.
-    """
-    sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
-    duplicates = max(0, len(copies) - len(sends))
-    pairs = list(zip(sends, copies[duplicates:], strict=False)) if _is_ambiguous(message) else []
-    if duplicates and message.sends and (pairs or not sends):
-        pairs.append((min(message.sends + message.failed, key=lambda send: send.row), copies[0]))
-    return [_Placement(send, copy, is_bound=len(message.sends) > 1) for send, copy in pairs]
+    def _find_storing_attempts(self, too_low: Sequence[LogRecord]) -> dict[LogRecord, LogRecord]:
+        """Map sends that returned too low an offset to earlier attempts that may have stored their records.
 
+        In `send(a) timed out, send(b) -> 1, send(a) -> 0`, the broker may have recognised the retry, and have
+        returned the offset of the first attempt. An attempt explains one record, unless it is needed for an
+        unclaimed copy.
+        """
+        by_message = defaultdict[tuple[str, int], set[LogRecord]](set)
+        for record in too_low:
+            by_message[identify(record)].add(record)
+        attempts = {}
+        for identity, records in by_message.items():
+            message = self._log.messages[identity]
+            others = message.list_sends_without_offset()
+            timed_out = deque(send for send in others if self._returned[send.row] == NEVER)
+            spare = len(others) - len(message.list_unclaimed_copies())
+            for retry in sorted(records.intersection(message.sends), key=get_offset):
+                if spare > 0 and timed_out and timed_out[0].row < retry.row:
+                    attempts[retry], spare = timed_out.popleft(), spare - 1
+        return attempts
 
-def _list_lower_bounds(history: History, message: Message) -> list[_Placement]:
-    """Pair sends with copies, so that the send or one that completed earlier is at or above the copy."""
-    if not _is_ambiguous(message):
-        return []
-    sends = sorted(message.list_sends_without_offset(), key=lambda send: history.returned[send.row])
-    pairs = zip(reversed(sends), reversed(message.list_unclaimed_copies()[: len(sends)]), strict=False)
-    return [_Placement(send, copy, is_bound=len(message.sends) > 1) for send, copy in pairs]
-
-
-def _list_due_copies(history: History, message: Message) -> list[_Placement]:
-    """Pair the nth successful send with the nth copy, which must exist by its completion unless one is lost.
-
-    After `send(a) -> OK, send(b) -> OK, send(a) timed out`, the log [b, a] is in order if the first a is
-    lost. But at-least-once sees a copy for each successful send, so both levels must not hold together.
-    """
-    successful = [send for send in message.list_sends_without_offset() if history.outcome[send.row] == OK]
-    successful.sort(key=lambda send: history.returned[send.row])
-    copies = message.list_unclaimed_copies()
-    return list(map(_Placement, successful, copies)) if len(copies) >= len(successful) else []
-
-
-def _compare_by_sender(
-    history: History, placements: Sequence[_Placement], *, per_process: bool
-) -> Iterator[tuple[_Placement, _Placement]]:
-    """Yield the sends that are out of order within an operation, or with `per_process` within a process."""
-    in_operation: dict[tuple[int, str], _Placement] = {}  # the latest send, by row and partition
-    in_process: dict[tuple[int, str], _Placement] = {}
-    for placement in placements:
-        row, key = placement.send.row, placement.send.key
-        before = in_operation.get((row, key))
-        in_operation[row, key] = placement
-        if per_process:
-            sender = int(history.process[row]), key
-            before = before or in_process.get(sender)
-            if history.outcome[row] == OK:  # any other may take effect after later operations
-                in_process[sender] = placement
-        if before is not None and placement.offset <= before.offset:
-            yield before, placement
-
-
-def _compare_by_real_time(
-    history: History, earlier: Sequence[_Placement], later: Sequence[_Placement]
-) -> Iterator[tuple[_Placement, _Placement]]:
-    """Yield each of `later` that is not above all of `earlier` that had completed when it began."""
-    invoked, returned = history.invoked.tolist(), history.returned.tolist()
-    by_completion = deque(sorted(earlier, key=lambda placement: returned[placement.send.row]))
-    highest: dict[str, _Placement] = {}  # by partition, among the sends that have completed so far
-    for placement in sorted(later, key=lambda placement: placement.send.row):
-        while by_completion and returned[by_completion[0].send.row] < invoked[placement.send.row]:
-            completed = by_completion.popleft()
-            if completed.offset > highest.setdefault(completed.send.key, completed).offset:
-                highest[completed.send.key] = completed
-        before = highest.get(placement.send.key)
-        if before is not None and placement.offset <= before.offset:
-            yield before, placement
-
-
-def _format_inversion(log: IndexedLog, before: _Placement, after: _Placement) -> str:
-    return (
-        f"{log.format_send(before.send._replace(offset=before.offset))}, but {log.format_client(after.send)} "
-        f"later sent {log.format_value(after.send)} to offset {after.offset}"
-    )
+    def _format(self, before: _Placement, after: _Placement) -> str:
+        log, first = self._log, before.send._replace(offset=before.offset)
+        return (
+            f"{log.format_send(first)}, but {log.format_client(after.send)} later sent "
+            f"{log.format_value(after.send)} to offset {after.offset}"
+        )

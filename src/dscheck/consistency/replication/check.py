@@ -82,8 +82,7 @@ def check_sets(history: History, levels: Sequence[str]) -> list[LevelResult]:
 
 
 def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
-    """Check `lossless` and `session-ordered`. Raises DscheckError if the history lacks real time."""
-    _require_real_time(history, levels[0])
+    """Check `lossless` and `session-ordered`."""
     log = LogChecker(history)
 
     def find(level: str) -> Finding:

@@ -29,6 +29,7 @@ from dscheck.consistency.linearizability.near_linear.datatype import NotApplicab
 from dscheck.consistency.operation_formatting import cite, format_value
 from dscheck.histories.history import INFO, OK, History
 from dscheck.histories.values import ATOM, COMPOUND, LIST, NIL
+from dscheck.specifications.log import NO_OFFSET
 
 _FUNCTIONS: Final = frozenset({"send", "poll", "assign", "commit"})
 
@@ -96,7 +97,7 @@ class _PartitionChecker:
             offset = history.values.value(int(history.result[row])) if history.outcome[row] == OK else None
             if function != "send":
                 continue
-            if offset is None:
+            if offset is None or offset == NO_OFFSET:
                 sends_without_offset[int(history.argument[row])].append(row)
             elif type(offset) is not int:
                 raise NotApplicableError(f"{cite(history, row)} did not return an offset")
