@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from random import Random
+from typing import Any
 
 import numpy as np
 import pytest
@@ -85,6 +86,30 @@ def test_the_first_copy_of_a_duplicate_counts_beside_repeated_values() -> None:
     assert verify(builder.build(), consistency=["session-ordered"]).verdict is not HOLDS
 
 
+def test_a_copy_cannot_come_from_a_send_that_began_after_its_poll() -> None:
+    assert verify(build("a [_a] a? [aa]"), consistency=["in-order"]).verdict is UNDECIDED
+
+
+@pytest.mark.parametrize(("offsets", "verdict"), [((0, 1), VIOLATED), ((None, None), UNDECIDED)])
+def test_a_transaction_must_not_poll_its_own_equal_values(offsets: tuple[Any, Any], verdict: Verdict) -> None:
+    builder = Builder()
+    row = builder.invoke(0, "txn", (("send", "k", "a"), ("send", "k", "a"), ("poll",)))
+    sends = (("send", "k", (offset, "a")) for offset in offsets)
+    builder.respond(row, (*sends, ("poll", {"k": ((0, "a"), (1, "a"))})))
+    assert verify(builder.build(), consistency=["at-most-once"]).verdict is verdict
+
+
+@pytest.mark.parametrize(("offset", "verdict"), [(1, VIOLATED), (None, UNDECIDED)])
+def test_transactions_must_not_poll_each_others_equal_values(offset: int | None, verdict: Verdict) -> None:
+    builder = Builder()
+    for key in "xy":
+        builder.respond(builder.invoke(0, "txn", (("send", key, "a"),)))
+    rows = [builder.invoke(key, "txn", (("send", key, "a"), ("poll",))) for key in "xy"]
+    for row, own, other in zip(rows, "xy", "yx", strict=True):
+        builder.respond(row, (("send", own, (offset, "a")), ("poll", {other: ((0, "a"), (1, "a"))})))
+    assert verify(builder.build(), consistency=["at-most-once"]).verdict is verdict
+
+
 def test_the_report_says_that_no_other_send_fits() -> None:
     [anomaly] = verify(build("b a? a [ab]")).level_result("in-order").anomalies
     assert anomaly.witness.sentence == (
@@ -114,15 +139,18 @@ def test_an_undecided_order_names_the_sends_and_the_fix() -> None:
         ("ab? ab [aab]", 1),
         ("ab? ab? ab [aab]", 1),
         ("ab? ab [ab]", 0),
+        ("ab? ac? [a]", 1),
+        ("ab? ac? [ac]", 0),
+        ("ab? a? [a]", 0),
     ],
 )
 def test_each_acknowledged_send_needs_a_record_of_its_own(script: str, unread: int) -> None:
     result = verify(build(script), consistency=["at-least-once"])
     assert result.verdict is (UNDECIDED if unread else HOLDS)
-    assert ("1 acknowledged record unread" in result.sentence()) is bool(unread)
+    assert (" record unread" in result.sentence()) is bool(unread)
 
 
-@pytest.mark.parametrize("sends", ["a0 a1", "a b"])
+@pytest.mark.parametrize("sends", ["a0 a1", "a b", "a a"])
 def test_a_final_read_must_have_each_acknowledged_record(sends: str) -> None:
     history = build(f"{sends} [a] []")
     is_poll = history.calls("poll")
@@ -157,20 +185,33 @@ def test_lossless_requires_each_send_at_its_own_offset() -> None:
 
 
 @pytest.mark.parametrize(
-    ("script", "verdict"), [("a [aa] a", VIOLATED), ("a0 [_a] a?", VIOLATED), ("a [a] a [aa]", HOLDS)]
+    ("script", "verdict"),
+    [
+        ("a [aa] a", VIOLATED),
+        ("a0 [_a] a?", VIOLATED),
+        ("a [_a] a1 [aa]", VIOLATED),
+        ("a? [a] a0", HOLDS),
+        ("a [a] a [aa]", HOLDS),
+    ],
 )
 def test_a_later_send_does_not_explain_a_duplicate(script: str, verdict: Verdict) -> None:
     assert verify(build(script), consistency=["at-most-once"]).verdict is verdict
 
 
-def simulate_producers(random: Random, sends: int) -> tuple[Builder, list[str]]:
-    """Return concurrent sends of few values to a correct log, and the log's content."""
+def simulate_producers(random: Random, sends: int, *, polls: bool = False) -> tuple[Builder, list[str]]:
+    """Return concurrent sends of few values to a correct log, perhaps with polls, and the log's content."""
     builder, log, offset_rate = Builder(), [], random.choice([0, 0, 0.5])
     unstored: dict[int, str] = {}
     running: dict[int, int | None] = {}  # by row, the offset once it is stored
     processes: list[int] = []  # by row
     while sends or running:
         choice = random.randrange(3)
+        if polls and log and random.random() < 0.1:
+            offset = random.randrange(len(log))
+            builder.respond(
+                builder.invoke(f"consumer {len(processes)}", "poll", None), [(offset, log[offset])]
+            )
+            processes.append(-1)
         if choice == 0 and sends and len(running) < 3:
             sends -= 1
             process = min({0, 1, 2} - {processes[row] for row in running})
@@ -203,8 +244,9 @@ def poll_all(builder: Builder, log: list[str | None]) -> History:
 def test_a_correct_log_that_was_read_to_its_end_holds() -> None:
     random = Random(1)
     for _ in range(scale_count(2000)):
-        history = poll_all(*simulate_producers(random, random.randint(2, 30)))
-        assert verify(history, allow_vacuous=True).verdict is HOLDS, history
+        history = poll_all(*simulate_producers(random, random.randint(2, 30), polls=True))
+        results = verify(history, allow_vacuous=True).level_results
+        assert {result.verdict for result in results} == {HOLDS}, history
 
 
 @pytest.mark.slow

@@ -21,7 +21,6 @@ from time import perf_counter
 from typing import Final
 
 from dscheck.common.account import Account, Doubt
-from dscheck.common.formatting import plural
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
@@ -64,9 +63,8 @@ def check(
         # A *poll* reads the next records of a log. An acknowledged record that no poll reached may be lost or
         # only unread, so the levels that forbid loss get a doubt. It is not needed if a loss is proven
         # anyway, or if the history has no polls, so that nothing was tested at all.
-        if checker.unpolled_count and mark_polls(history).any() and not findings["at-least-once"].anomalies:
-            problem = f"polling ended with {plural(checker.unpolled_count, 'acknowledged record')} unread"
-            unpolled_account = Account(untested=(Doubt(problem, "poll every partition to its end"),))
+        if checker.unpolled and mark_polls(history).any() and not findings["at-least-once"].anomalies:
+            unpolled_account = Account(untested=(Doubt(checker.unpolled, "poll every partition to its end"),))
         findings["in-order"] = checker.find_reorderings()
         if not findings["at-least-once"].anomalies:
             warnings = warnings or checker.warn_of_unpolled()

@@ -64,20 +64,28 @@ class IndexedLog:
         return [send for send in self.acknowledged if send in missing]
 
     @cached_property
-    def unique_sends(self) -> dict[tuple[str, int], LogRecord]:
-        """The sends that did not fail, by partition and value, where that pair identifies a single send."""
-        return {
-            identity: message.sends[0]
-            for identity, message in self.messages.items()
-            if len(message.sends) == 1
-        }
+    def senders(self) -> dict[LogRecord, LogRecord]:
+        """For each poll, the send that wrote its record, where that is certain."""
+        senders: dict[LogRecord, LogRecord] = {}
+        for message in self.messages.values():
+            senders |= message.find_certain_senders(self.history)
+        return senders
+
+    @cached_property
+    def first_seen(self) -> dict[tuple[str, int | None], int]:
+        """By partition and offset, the earliest completion of a poll. It is empty without real time."""
+        returned = self.history.returned.tolist()
+        polls = sorted(
+            self.polled if self.history.ordered_in_time else (), key=lambda poll: -returned[poll.row]
+        )
+        return {(poll.key, poll.offset): returned[poll.row] for poll in polls}
 
     @cached_property
     def first_polls(self) -> dict[LogRecord, LogRecord]:
-        """The first poll of each of `unique_sends` that another operation polled."""
+        """For each of the `senders`, the first poll of its record by another operation."""
         # Latest first, so that the earliest poll of each send stays in the map.
         polled = sorted(self.polled, key=lambda poll: -self.history.returned[poll.row])
-        return {edge.before: edge.after for edge in transactions.list_write_reads(self.unique_sends, polled)}
+        return {edge.before: edge.after for edge in transactions.list_write_reads(self.senders, polled)}
 
     @cached_property
     def indeterminate_batches(self) -> dict[int, list[LogRecord]]:

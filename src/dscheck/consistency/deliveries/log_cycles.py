@@ -6,19 +6,23 @@ leads from the record `before` to the record `after`, which is a poll of it ("wr
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 import numpy as np
 
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency.deliveries import transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
+from dscheck.consistency.deliveries.records import LogRecord
 from dscheck.consistency.level_result import Edge
 from dscheck.consistency.operation_formatting import format_transaction
 
 
-def find_circular_flow(log: IndexedLog) -> Iterator[Occurrence]:
-    """Find a cycle of transactions, each of which polled a record of its predecessor."""
+def find_circular_flow(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) -> Iterator[Occurrence]:
+    """Find a cycle of transactions, each of which polled a record of its predecessor.
+
+    `senders` maps polls to the sends of their records.
+    """
     history, is_transaction = log.history, log.history.calls("txn")
     if not is_transaction.any():
         return
@@ -27,9 +31,7 @@ def find_circular_flow(log: IndexedLog) -> Iterator[Occurrence]:
     # poll the other's record. So the edges that start at such an operation are left out.
     is_atomic = is_transaction | ~np.isin(np.arange(len(history)), [poll.row for poll in log.polled])
     edges = [
-        edge
-        for edge in transactions.list_write_reads(log.unique_sends, log.polled)
-        if is_atomic[edge.before.row]
+        edge for edge in transactions.list_write_reads(senders, log.polled) if is_atomic[edge.before.row]
     ]
     yield from report_cycle(log, "G1c", transactions.find_cycle(edges, "wr"))
     # A chain of such dependencies is also impossible if its last operation ended before its first began.

@@ -174,6 +174,11 @@ def _collect_final_reads(log: IndexedLog) -> dict[tuple[int, int], set[LogRecord
 
 def _collect_lacking(log: IndexedLog, polls: list[LogRecord]) -> set[LogRecord]:
     """Return the sends whose records are certainly not among these polls."""
-    messages = group_by_message(log.history, log.sent, polls)
-    absent = (send for message in messages.values() if not message.polls for send in message.sends)
-    return collect_unreceived(messages).union(absent)
+    history, messages = log.history, group_by_message(log.history, log.sent, polls)
+    lacking = collect_unreceived(messages)
+    for message in messages.values():
+        if all(poll.offset is not None for poll in message.polls):
+            # Which send has no copy is unknown. The last to complete is the least likely to be reported.
+            sends = sorted(message.list_sends_without_offset(), key=lambda send: history.returned[send.row])
+            lacking.update(sends[len(message.list_unclaimed_copies()) :])
+    return lacking

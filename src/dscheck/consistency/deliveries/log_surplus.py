@@ -6,7 +6,7 @@ one record, whose `row` is its operation. A *message* is a partition and a value
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from dscheck.common.formatting import join_with_and
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
@@ -26,20 +26,18 @@ def find_surplus_records(log: IndexedLog) -> list[Occurrence]:
 
 
 def _find_early_polls(log: IndexedLog) -> Iterator[Occurrence]:
-    """Find polls that completed before the first send of their value that did not fail began."""
+    """Find polls that completed before the earliest send that can have written their record began."""
     invoked, returned = log.history.invoked.tolist(), log.history.returned.tolist()
     for poll in log.polled:
         message = log.messages[identify(poll)]
-        if message.sends and returned[poll.row] >= invoked[message.sends[0].row]:
+        send = log.senders.get(poll) or next(iter(message.sends or message.failed), None)
+        if send is None or invoked[send.row] <= returned[poll.row]:
             continue
         if message.failed and invoked[message.failed[0].row] <= returned[poll.row]:
-            if message.sends:  # otherwise it is reported as a message that has only failed sends
-                yield _report_aborted(log, poll, message.failed[0])
-        elif attempts := message.sends or message.failed:
-            sentence = (
-                f"{log.format_poll(poll)}, which {log.format_client(attempts[0])} had not begun to send"
-            )
-            yield Occurrence("unexpected", sentence, (poll, attempts[0]))
+            yield _report_aborted(log, poll, message.failed[0])
+        else:
+            sentence = f"{log.format_poll(poll)}, which {log.format_client(send)} had not begun to send"
+            yield Occurrence("unexpected", sentence, (poll, send))
 
 
 def _report_unsent(log: IndexedLog, message: Message) -> Occurrence:
@@ -96,12 +94,13 @@ def _format_times(count: int) -> str:
     return "once" if count == 1 else f"{count} times"
 
 
-def find_precommitted_reads(log: IndexedLog) -> Iterator[Occurrence]:
-    """Find transactions that polled their own records, which should be visible only after the commit."""
-    is_transaction = log.history.calls("txn")
-    sent = {(send.row, *identify(send)) for send in log.sent if is_transaction[send.row]}
+def find_precommitted_reads(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) -> Iterator[Occurrence]:
+    """Find transactions that polled their own records, which should be visible only after the commit.
+
+    `senders` maps polls to the sends of their records.
+    """
+    is_transaction = log.history.calls("txn").tolist()
     for poll in log.polled:
-        # If the message has another send, the poll may have returned that one.
-        if (poll.row, *identify(poll)) in sent and identify(poll) in log.unique_sends:
+        if is_transaction[poll.row] and poll in senders and senders[poll].row == poll.row:
             sentence = f"{log.format_poll(poll)}, which it had sent itself and not committed yet"
             yield Occurrence("precommitted-read", sentence, (poll,))

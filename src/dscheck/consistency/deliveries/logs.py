@@ -10,7 +10,7 @@ forbids, and returns a `Finding`: one anomaly of each kind, named as in Jepsen's
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cached_property
 from typing import Final
 
@@ -24,6 +24,7 @@ from dscheck.consistency.deliveries.log_order import find_inconsistent_offsets, 
 from dscheck.consistency.deliveries.log_surplus import find_precommitted_reads, find_surplus_records
 from dscheck.consistency.deliveries.messages import identify
 from dscheck.consistency.deliveries.records import LogRecord
+from dscheck.consistency.deliveries.send_matching import explain_equal_values, guess_senders
 from dscheck.consistency.deliveries.send_order import SendOrder
 from dscheck.consistency.deliveries.unread import count_unread, mark_committed
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
@@ -63,14 +64,19 @@ class LogChecker:
         return f"{plural(sent, 'record')} sent, {len(self._log.polled):,} polled"
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
-        """Return a warning if some acknowledged records were never polled."""
-        problem = f"polling ended with {plural(self.unpolled_count, 'acknowledged record')} unread"
-        return (f"{problem}: poll every partition to its end",) if self.unpolled_count else ()
+        """Return a warning if some committed records were never polled."""
+        return (f"{self.unpolled}: poll every partition to its end",) if self.unpolled else ()
 
     @cached_property
-    def unpolled_count(self) -> int:
-        """The number of records that no poll returned, although they are known to be committed."""
-        return count_unread(self._log, mark_committed(self._log))
+    def unpolled(self) -> str:
+        """A sentence on the committed records that no poll returned; empty if there are none."""
+        log = self._log
+        count = count_unread(log, mark_committed(log))
+        if not count:
+            return ""
+        are_acknowledged = count == count_unread(log, log.history.outcome == OK)
+        noun = "acknowledged record" if are_acknowledged else "committed record"
+        return f"polling ended with {plural(count, noun)} unread"
 
     def find_lost(self) -> Finding:
         """Find acknowledged records that consumers passed without polling them."""
@@ -103,14 +109,20 @@ class LogChecker:
     def find_duplicates(self) -> Finding:
         """Find records that were polled more often than they were sent, or before they were committed."""
         log = self._log
-        finding = self._summarise(
-            [*find_surplus_records(log), *find_precommitted_reads(log), *find_circular_flow(log)]
-        )
+        finding = self._summarise([*find_surplus_records(log), *self._find_dirty_reads(log.senders)])
+        if finding.reason or finding.anomalies:
+            return finding
         # Without their offsets, two polls of a message may show one record or two.
         repeated = (poll for poll in log.polled_without_offset if len(log.messages[identify(poll)].polls) > 1)
-        return Finding(
-            finding.anomalies, inconclusive=finding.inconclusive or self._request_offsets(repeated)
-        )
+        reason = self._request_offsets(repeated)
+        if not reason and len(log.senders) < len(log.polled) and log.history.calls("txn").any():
+            suspected = self._find_dirty_reads(guess_senders(log))
+            reason = explain_equal_values(suspected[0].sentence) if suspected else None
+        return Finding(inconclusive=reason)
+
+    def _find_dirty_reads(self, senders: Mapping[LogRecord, LogRecord]) -> list[Occurrence]:
+        """Find polls of uncommitted records, given the send of each polled record."""
+        return [*find_precommitted_reads(self._log, senders), *find_circular_flow(self._log, senders)]
 
     def check_isolation(self, *, reads: bool) -> Finding:
         """Check Adya's read uncommitted (no G0), or with `reads` read committed (no G1 either).
@@ -132,7 +144,7 @@ class LogChecker:
         edges = [] if is_unordered else transactions.list_write_writes(self._log.sends_with_offsets)
         occurrences += report_cycle(self._log, "G0", transactions.find_cycle(edges, "ww"))
         if reads:
-            edges += transactions.list_write_reads(self._log.unique_sends, self._log.polled)
+            edges += transactions.list_write_reads(self._log.senders, self._log.polled)
             occurrences += report_cycle(self._log, "G1c", transactions.find_cycle(edges, "wr"))
         is_ambiguous = is_unordered or any(len(message.sends) > 1 for message in self._log.messages.values())
         inconclusive = "records have no unique sender or offset" if is_ambiguous else None

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
+from itertools import takewhile
 
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
-from dscheck.histories.history import FAIL, History
+from dscheck.histories.history import FAIL, OK, History
 
 
 class Message:
@@ -34,6 +35,23 @@ class Message:
         claimed = {None, *(send.offset for send in self.sends)}
         copies = {poll.offset: poll for poll in reversed(self.polls) if poll.offset not in claimed}
         return sorted(copies.values(), key=get_offset)
+
+    def find_certain_senders(self, history: History) -> dict[LogRecord, LogRecord]:
+        """Map each poll to the send that wrote its record, where only one can have.
+
+        A send's offset proves that only if no earlier attempt timed out. Otherwise the broker may have
+        recognised a retry, and have returned the offset of that attempt.
+        """
+        if len(self.sends) == 1:
+            return dict.fromkeys(self.polls, self.sends[0])
+        by_offset = dict[int | None, LogRecord]()
+        for send in takewhile(lambda send: history.outcome[send.row] == OK, self.sends):
+            if send.offset is not None:
+                by_offset.setdefault(send.offset, send)
+        others, copies = self.list_sends_without_offset(), self.list_unclaimed_copies()
+        if len(others) == len(copies) == 1:
+            by_offset[copies[0].offset] = others[0]
+        return {poll: by_offset[poll.offset] for poll in self.polls if poll.offset in by_offset}
 
 
 def group_by_message(

@@ -13,21 +13,45 @@ Otherwise it is a guess, so the caller checks it.
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from heapq import heappop, heappush
+from itertools import accumulate
 
+from dscheck.consistency.deliveries.indexed_log import IndexedLog
 from dscheck.consistency.deliveries.messages import Message
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
-from dscheck.histories.history import NEVER, History
+from dscheck.histories.history import NEVER
 
 
-def match_copies(history: History, messages: dict[tuple[str, int], Message]) -> dict[LogRecord, LogRecord]:
+def match_copies(log: IndexedLog) -> dict[LogRecord, LogRecord]:
     """Map sends that returned no offset to polls of their records."""
     partitions = defaultdict[str, list[Message]](list)
-    for (key, _), message in messages.items():
+    for (key, _), message in log.messages.items():
         partitions[key].append(message)
-    times = history.invoked.tolist(), history.returned.tolist()
-    return dict(pair for partition in partitions.values() for pair in _Matcher(partition, *times).match())
+    times = log.history.invoked.tolist(), log.history.returned.tolist()
+    matchers = (_Matcher(messages, *times) for messages in partitions.values())
+    return dict(pair for matcher in matchers for pair in matcher.match(log.first_seen))
+
+
+def guess_senders(log: IndexedLog) -> dict[LogRecord, LogRecord]:
+    """Extend `log.senders`, which maps polls to the sends of their records, by a guess for the others."""
+    sends = {(copy.key, copy.offset, copy.value): send for send, copy in match_copies(log).items()}
+    sends |= {(send.key, send.offset, send.value): send for send in log.acknowledged}
+    guesses = {
+        poll: sends.get((poll.key, poll.offset, poll.value), message.sends[0])
+        for message in log.messages.values()
+        if message.sends
+        for poll in message.polls
+    }
+    return guesses | log.senders
+
+
+def explain_equal_values(problem: str) -> str:
+    """Return the reason for an undecided verdict, if a guess of this module has led to this problem."""
+    return (
+        f"perhaps {problem}. Equal values hide which send wrote which record: send unique values, or record "
+        "the offset of each send"
+    )
 
 
 class _Matcher:
@@ -35,7 +59,7 @@ class _Matcher:
 
     A send is *pending* until it has a record, or is *overtaken*: a send that began after its completion has
     got a record, so its own must be lost or unread. A pending send is *ready* if it began before all other
-    pending sends had completed.
+    pending sends had completed, and before the next record was polled.
     """
 
     def __init__(self, messages: Sequence[Message], invoked: Sequence[int], returned: Sequence[int]) -> None:
@@ -58,20 +82,25 @@ class _Matcher:
         self._latest_start = -1
         """The latest invocation among the sends that have a record so far."""
 
-    def match(self) -> Iterator[tuple[LogRecord, LogRecord]]:
-        """Yield pairs of a send and a poll of its record."""
-        for record in sorted([*self._claimed, *self._copies], key=lambda one: (get_offset(one), one)):
-            send = record if record in self._claimed else self._take_send(record.value)
+    def match(
+        self, first_seen: Mapping[tuple[str, int | None], int]
+    ) -> Iterator[tuple[LogRecord, LogRecord]]:
+        """Yield pairs of a send and a poll of its record. `first_seen` is that of the `IndexedLog`."""
+        records = sorted([*self._claimed, *self._copies], key=lambda one: (get_offset(one), one))
+        # A record exists by the time that it, or any record above it, was polled.
+        seen = (first_seen.get((record.key, record.offset), NEVER) for record in reversed(records))
+        for record, exists_by in zip(records, reversed(list(accumulate(seen, min))), strict=True):
+            send = record if record in self._claimed else self._take_send(record.value, exists_by)
             if send is not None:
                 self._pending.discard(send)
                 self._latest_start = max(self._latest_start, self._invoked[send.row])
                 if send is not record:
                     yield send, record
 
-    def _take_send(self, value: int) -> LogRecord | None:
+    def _take_send(self, value: int, exists_by: int) -> LogRecord | None:
         """Remove and return the best send for the next copy of a value; None if the copy is a duplicate."""
         waiting, ready, overtaken = self._waiting[value], self._ready[value], self._overtaken[value]
-        deadline = self._find_deadline()
+        deadline = min(self._find_deadline(), exists_by)
         while waiting and self._invoked[waiting[0].row] < deadline:
             send = waiting.popleft()
             heappush(ready, (self._returned[send.row], send))

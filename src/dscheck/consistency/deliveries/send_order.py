@@ -23,7 +23,7 @@ from typing import NamedTuple
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
 from dscheck.consistency.deliveries.messages import Message, identify
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
-from dscheck.consistency.deliveries.send_matching import match_copies
+from dscheck.consistency.deliveries.send_matching import explain_equal_values, match_copies
 from dscheck.histories.history import NEVER
 
 
@@ -92,14 +92,20 @@ class SendOrder:
         if not self._ambiguous:
             return None
         due = [placement for message in self._ambiguous for placement in self._list_due_copies(message)]
-        copies = match_copies(self._log.history, self._log.messages) | self._certain_copies
+        copies = match_copies(self._log) | self._certain_copies
         inversions = self._find_inversions(copies, due, self._first_copies)
-        if not inversions:
-            return None
-        return (
-            f"perhaps {self._format(*inversions[0])}. Equal values hide which send wrote which record: "
-            "send unique values, or record the offset of each send"
-        )
+        problem = self._format(*inversions[0]) if inversions else self._describe_early_poll(copies)
+        return problem and explain_equal_values(problem)
+
+    def _describe_early_poll(self, copies: Mapping[LogRecord, LogRecord]) -> str | None:
+        """Describe a send whose guessed copy was polled before it began; None if there is none."""
+        log = self._log
+        for send, copy in copies.items():
+            if send not in self._certain_copies and (
+                log.first_seen.get((copy.key, copy.offset), NEVER) < self._invoked[send.row]
+            ):
+                return f"{log.format_poll(copy)} before {log.format_client(send)} sent it"
+        return None
 
     # -- what is known of a message whose sends are indistinguishable
 

@@ -41,11 +41,9 @@ class Dependency(NamedTuple):
     after: LogRecord
 
 
-def list_write_reads(
-    sends: Mapping[tuple[str, int], LogRecord], polled: Iterable[LogRecord]
-) -> list[Dependency]:
-    """Return the write-read dependencies; `sends` has the only send of each partition and value."""
-    pairs = ((sends.get((poll.key, poll.value)), poll) for poll in polled)
+def list_write_reads(senders: Mapping[LogRecord, LogRecord], polled: Iterable[LogRecord]) -> list[Dependency]:
+    """Return the write-read dependencies; `senders` maps polls to the sends of their records."""
+    pairs = ((senders.get(poll), poll) for poll in polled)
     return [Dependency("wr", send, poll) for send, poll in pairs if send is not None and send.row != poll.row]
 
 

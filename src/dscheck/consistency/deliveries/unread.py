@@ -8,9 +8,8 @@ message only once.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Sequence
-from functools import cache
 
 import numpy as np
 import numpy.typing as npt
@@ -46,22 +45,32 @@ def _count_received(log: IndexedLog, message: Message, sends: Sequence[LogRecord
 def mark_committed(log: IndexedLog) -> npt.NDArray[np.bool_]:
     """Return a mask of the operations that succeeded, or timed out but have a record in the log.
 
-    If a transaction that sends a and b timed out twice and then succeeded, two copies of a show that one of
-    the first two attempts committed. So there must be two copies of b.
+    If the transactions send(a), send(b) and send(a), send(c) both timed out, a copy of a shows that one of
+    them committed. Which one is a guess. Operations whose records are all there are preferred, so that no
+    record counts as unread without need.
     """
-
-    @cache
-    def count_unstored(identity: tuple[str, int]) -> int:
-        message = log.messages[identity]
-        return max(0, len(message.list_sends_without_offset()) - len(message.list_unclaimed_copies()))
-
-    is_committed: npt.NDArray[np.bool_] = log.history.outcome == OK
+    history, batches = log.history, log.indeterminate_batches
+    is_committed: npt.NDArray[np.bool_] = history.outcome == OK
     is_committed[list(log.observed_batches)] = True
-    attempts = defaultdict[tuple[tuple[str, int], ...], list[int]](list)  # the rows, by what they send
-    for row, sends in log.indeterminate_batches.items():
-        attempts[tuple(map(identify, sends))].append(row)
-    for content, rows in attempts.items():
-        # An attempt that did not commit leaves all its sends without a record.
-        uncommitted = min(count_unstored(identity) // count for identity, count in Counter(content).items())
-        is_committed[rows[uncommitted:]] = True
+    open_batches = {
+        row: Counter(map(identify, sends)) for row, sends in batches.items() if not is_committed[row]
+    }
+    spare = Counter[tuple[str, int]]()  # by message, the copies that no committed send accounts for
+    single = Counter[tuple[str, int]]()  # the operations that timed out, and sent only this message
+    for identity in {identity for content in open_batches.values() for identity in content}:
+        message = log.messages[identity]
+        rows = [send.row for send in message.list_sends_without_offset()]
+        spare[identity] = len(message.list_unclaimed_copies()) - int(is_committed[rows].sum())
+        single[identity] = sum(not is_committed[row] and row not in batches for row in rows)
+
+    def commit(row: int) -> None:
+        is_committed[row] = True
+        spare.subtract(open_batches.pop(row))
+
+    for row, content in list(open_batches.items()):
+        if all(spare[identity] >= count for identity, count in content.items()):
+            commit(row)
+    for row, content in list(open_batches.items()):
+        if any(spare[identity] > single[identity] for identity in content):
+            commit(row)
     return is_committed
