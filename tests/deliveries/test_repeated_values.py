@@ -60,6 +60,8 @@ def build(script: str, *, is_one_producer: bool = False) -> History:
         ("a? b1 a0 [ab]", HOLDS),  # and returns the offset of the first attempt
         ("a? b1 a0 [aba]", VIOLATED),  # the attempt is needed for the other copy
         ("a? b2 a0 a1 [aab]", VIOLATED),  # one attempt explains only one offset
+        ("a? b2 a0 a? [aab]", UNDECIDED),  # the first attempt cannot have both copies
+        ("a? b1 a0 a? [aba]", HOLDS),
         ("b1 a? a0 [ab]", VIOLATED),
         ("a-1 b-1 [ab]", HOLDS),  # Kafka's reply if it does not know the offset
         ("a! b a [aba]", HOLDS),  # the failed send is stored

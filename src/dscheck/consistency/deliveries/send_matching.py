@@ -70,8 +70,9 @@ class _Matcher:
         # The next three hold the sends that have no offset yet, by value.
         self._waiting = defaultdict[int, deque[LogRecord]](deque)
         """In order of invocation."""
-        self._ready = defaultdict[int, list[tuple[int, LogRecord]]](list)
-        """A heap, by time of completion."""
+        self._ready = defaultdict[int, list[tuple[int, int, LogRecord]]](list)
+        """A heap, by time of completion. Of those that timed out, the latest is first, since the earlier ones
+        may be needed to explain a retry's offset."""
         self._overtaken = defaultdict[int, list[LogRecord]](list)
         sends = [send for message in messages for send in message.sends]
         for send in sends:
@@ -103,12 +104,12 @@ class _Matcher:
         deadline = min(self._find_deadline(), exists_by)
         while waiting and self._invoked[waiting[0].row] < deadline:
             send = waiting.popleft()
-            heappush(ready, (self._returned[send.row], send))
+            heappush(ready, (self._returned[send.row], -send.row, send))
         while ready and ready[0][0] < self._latest_start:
-            overtaken.append(heappop(ready)[1])
+            overtaken.append(heappop(ready)[-1])
         self._copies_left[value] -= 1
         if ready:
-            return heappop(ready)[1]
+            return heappop(ready)[-1]
         if self._copies_left[value] >= len(waiting) + len(overtaken):  # enough copies remain for all sends
             return None
         return waiting.popleft() if waiting else overtaken.pop()

@@ -160,7 +160,7 @@ class SendOrder:
         placements = (_Placement(send, copies.get(send, send)) for send in self._log.sent)
         placed = [placement for placement in placements if placement.record.offset is not None]
         inversions = list(self._compare_operations([*placed, *lower], [*placed, *upper]))
-        if attempts := self._find_storing_attempts([inversion.after.record for inversion in inversions]):
+        if attempts := self._find_storing_attempts([after.record for _, after in inversions], copies):
             later = (one._replace(send=attempts.get(one.record, one.send)) for one in placed)
             inversions = list(self._compare_operations([*placed, *lower], [*later, *upper]))
         by_operation = sorted(placed, key=lambda one: (one.send.row, one.send.key))
@@ -189,12 +189,14 @@ class SendOrder:
             if before is not None and after.offset <= before.offset:
                 yield _Inversion(before, after)
 
-    def _find_storing_attempts(self, too_low: Sequence[LogRecord]) -> dict[LogRecord, LogRecord]:
+    def _find_storing_attempts(
+        self, too_low: Sequence[LogRecord], copies: Mapping[LogRecord, LogRecord]
+    ) -> dict[LogRecord, LogRecord]:
         """Map sends that returned too low an offset to earlier attempts that may have stored their records.
 
         In `send(a) timed out, send(b) -> 1, send(a) -> 0`, the broker may have recognised the retry, and have
-        returned the offset of the first attempt. An attempt explains one record, unless it is needed for an
-        unclaimed copy.
+        returned the offset of the first attempt. An attempt explains one record, unless it has one of
+        `copies`, or is needed for an unclaimed copy.
         """
         by_message = defaultdict[tuple[str, int], set[LogRecord]](set)
         for record in too_low:
@@ -203,7 +205,8 @@ class SendOrder:
         for identity, records in by_message.items():
             message = self._log.messages[identity]
             others = message.list_sends_without_offset()
-            timed_out = deque(send for send in others if self._returned[send.row] == NEVER)
+            unused = (send for send in others if send not in copies)
+            timed_out = deque(send for send in unused if self._returned[send.row] == NEVER)
             spare = len(others) - len(message.list_unclaimed_copies())
             for retry in sorted(records.intersection(message.sends), key=get_offset):
                 if spare > 0 and timed_out and timed_out[0].row < retry.row:
