@@ -116,7 +116,7 @@ def test_the_report_says_that_no_other_send_fits() -> None:
     [anomaly] = verify(build("b a? a [ab]")).level_result("in-order").anomalies
     assert anomaly.witness.sentence == (
         "process 0 (line 1) sent b to offset 1, but process 1 (line 2) later sent a to offset 0; "
-        "the other sends of a cannot explain this order"
+        "no other send of a explains this, unless the log has duplicated a record"
     )
 
 
@@ -163,6 +163,11 @@ def test_a_final_read_must_have_each_acknowledged_record(sends: str) -> None:
         hints={"whole_final_polls": True},
     )
     assert verify(history).level_result("at-least-once").verdict is VIOLATED
+
+
+def test_a_copy_that_may_be_a_duplicate_proves_no_torn_transaction() -> None:
+    history = build("a0 ac? [aa] d2 [aad]")
+    assert verify(history, consistency=["at-least-once"]).verdict is UNDECIDED
 
 
 def test_lossless_is_undecided_if_an_unread_record_has_no_offset() -> None:

@@ -74,26 +74,28 @@ class IndexedLog:
     @cached_property
     def first_seen(self) -> dict[tuple[str, int | None], int]:
         """By partition and offset, the earliest completion of a poll. It is empty without real time."""
+        if not self.history.ordered_in_time:
+            return {}
         returned = self.history.returned.tolist()
-        polls = sorted(
-            self.polled if self.history.ordered_in_time else (), key=lambda poll: -returned[poll.row]
-        )
+        polls = sorted(self.polled, key=lambda poll: -returned[poll.row])
         return {(poll.key, poll.offset): returned[poll.row] for poll in polls}
 
     @cached_property
     def first_polls(self) -> dict[LogRecord, LogRecord]:
-        """For each of the `senders`, the first poll of its record by another operation."""
+        """For each send of a message that was sent once, the first poll of it by another operation.
+
+        The poll of any other message may show a duplicate, and so does not prove that a send took effect.
+        """
+        polled = [poll for poll in self.polled if len(self.messages[identify(poll)].sends) == 1]
         # Latest first, so that the earliest poll of each send stays in the map.
-        polled = sorted(self.polled, key=lambda poll: -self.history.returned[poll.row])
+        polled.sort(key=lambda poll: -self.history.returned[poll.row])
         return {edge.before: edge.after for edge in transactions.list_write_reads(self.senders, polled)}
 
     @cached_property
     def indeterminate_batches(self) -> dict[int, list[LogRecord]]:
         """By row, the sends of each indeterminate operation that has several."""
-        by_row, is_indeterminate = (
-            defaultdict[int, list[LogRecord]](list),
-            (self.history.outcome == INFO).tolist(),
-        )
+        is_indeterminate = (self.history.outcome == INFO).tolist()
+        by_row = defaultdict[int, list[LogRecord]](list)
         for send in self.sent:
             if is_indeterminate[send.row]:
                 by_row[send.row].append(send)

@@ -32,8 +32,6 @@ class _Placement(NamedTuple):
 
     send: LogRecord
     record: LogRecord
-    is_bound: bool = False
-    """Whether this only bounds the offsets of several sends of one value; see `_list_bounds`."""
 
     @property
     def offset(self) -> int:
@@ -57,13 +55,14 @@ class SendOrder:
     def __init__(self, log: IndexedLog, *, per_process: bool) -> None:
         history = log.history
         self._log, self._invoked, self._returned = log, history.invoked.tolist(), history.returned.tolist()
-        self._senders = history.process.tolist() if per_process else [0] * len(history)
-        """By row, a number that is equal for the operations that are compared with each other."""
+        self._clients = history.process.tolist() if per_process else [0] * len(history)
+        """By row. Only sends of one client are compared, so without `per_process` all have the same."""
         self._ambiguous: list[Message] = []
         """The messages of which it is open which send wrote which copy."""
         self._certain_copies: dict[LogRecord, LogRecord] = {}
         """For the other messages, a poll of the record of each send that returned no offset."""
         self._first_copies: list[_Placement] = []
+        """Upper bounds for the duplicated messages; see `_bound_first_copy`."""
         for message in log.messages_with_unclaimed_copies:
             sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
             is_only_attempt = len(message.sends) + len(message.failed) == 1
@@ -77,13 +76,18 @@ class SendOrder:
 
     def find_violations(self) -> Iterator[Occurrence]:
         """Find the sends that are certainly out of order."""
+        log = self._log
         bounds = [pair for message in self._ambiguous for pair in self._list_bounds(message)]
         lower = [lower for lower, _ in bounds]
         upper = [upper for _, upper in bounds] + self._first_copies
         for before, after in self._find_inversions(self._certain_copies, lower, upper):
             sentence = self._format(before, after)
-            if values := [self._log.format_value(one.send) for one in (before, after) if one.is_bound]:
-                sentence += f"; the other sends of {' and '.join(values)} cannot explain this order"
+            polled = (one.send for one in (before, after) if one.record != one.send)
+            if repeated := [send for send in polled if len(log.messages[identify(send)].sends) > 1]:
+                values = " or ".join(map(log.format_value, repeated))
+                sentence += (
+                    f"; no other send of {values} explains this, unless the log has duplicated a record"
+                )
             records = (before.send, before.record, after.send, after.record)
             yield Occurrence("nonmonotonic-send", sentence, records)
 
@@ -115,23 +119,23 @@ class SendOrder:
         Suppose that three sends have the copies at 2, 5 and 7. Those at 2 and 5 have different sends, of
         which one is not the first. So the second send, or one that began later, is at or below 5: an upper
         bound. Likewise the second last to complete, or one that completed earlier, is at or above 5. Each
-        copy that may be a duplicate, or of another sender, loosens the bounds by one copy.
+        copy that may be a duplicate, or of another client, loosens the bounds by one copy.
         """
         sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
-        for own in self._group_by_sender(sends):
+        for own in self._group_by_client(sends):
             foreign = max(len(sends), len(copies)) - len(own)
             latest_first = sorted(own, key=lambda send: -self._returned[send.row])
             for index in range(len(copies) - foreign):
                 yield (
-                    _Placement(latest_first[index], copies[-1 - foreign - index], len(message.sends) > 1),
-                    _Placement(own[index], copies[foreign + index], len(message.sends) > 1),
+                    _Placement(latest_first[index], copies[-1 - foreign - index]),
+                    _Placement(own[index], copies[foreign + index]),
                 )
 
     def _bound_first_copy(self, message: Message, copy: LogRecord) -> list[_Placement]:
         """Return an upper bound for a duplicated message: no copy is older than the first attempt."""
         attempts = sorted(message.sends + message.failed, key=lambda send: send.row)
-        has_one_sender = len(self._group_by_sender(attempts)) == 1
-        return [_Placement(attempts[0], copy, len(message.sends) > 1)] if has_one_sender else []
+        has_one_client = len(self._group_by_client(attempts)) == 1
+        return [_Placement(attempts[0], copy)] if has_one_client else []
 
     def _list_due_copies(self, message: Message) -> Iterator[_Placement]:
         """Pair the nth successful send with the nth copy, which exists by its completion unless one is lost.
@@ -142,13 +146,13 @@ class SendOrder:
         sends, copies = message.list_sends_without_offset(), message.list_unclaimed_copies()
         successful = [send for send in sends if self._returned[send.row] != NEVER]
         if len(copies) >= len(successful):
-            for own in self._group_by_sender(sorted(successful, key=lambda send: self._returned[send.row])):
+            for own in self._group_by_client(sorted(successful, key=lambda send: self._returned[send.row])):
                 yield from map(_Placement, own, copies)
 
-    def _group_by_sender(self, sends: Sequence[LogRecord]) -> list[list[LogRecord]]:
+    def _group_by_client(self, sends: Sequence[LogRecord]) -> list[list[LogRecord]]:
         groups = defaultdict[int, list[LogRecord]](list)
         for send in sends:
-            groups[self._senders[send.row]].append(send)
+            groups[self._clients[send.row]].append(send)
         return list(groups.values())
 
     # -- comparisons
@@ -176,16 +180,16 @@ class SendOrder:
         self, earlier: Sequence[_Placement], later: Sequence[_Placement]
     ) -> Iterator[_Inversion]:
         """Yield each of `later` that is not above all of `earlier` that had completed when it began."""
-        invoked, returned, senders = self._invoked, self._returned, self._senders
+        invoked, returned, clients = self._invoked, self._returned, self._clients
         by_completion = deque(sorted(earlier, key=lambda placement: returned[placement.send.row]))
-        highest: dict[tuple[int, str], _Placement] = {}  # by sender and partition, among the completed sends
+        highest: dict[tuple[int, str], _Placement] = {}  # by client and partition, among the completed sends
         for after in sorted(later, key=lambda placement: placement.send.row):
             while by_completion and returned[by_completion[0].send.row] < invoked[after.send.row]:
                 completed = by_completion.popleft()
-                group = senders[completed.send.row], completed.send.key
+                group = clients[completed.send.row], completed.send.key
                 if completed.offset > highest.setdefault(group, completed).offset:
                     highest[group] = completed
-            before = highest.get((senders[after.send.row], after.send.key))
+            before = highest.get((clients[after.send.row], after.send.key))
             if before is not None and after.offset <= before.offset:
                 yield _Inversion(before, after)
 
