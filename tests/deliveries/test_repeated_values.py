@@ -101,6 +101,16 @@ def test_a_transaction_must_not_poll_its_own_equal_values(offsets: tuple[Any, An
     assert verify(builder.build(), consistency=["at-most-once"]).verdict is verdict
 
 
+def test_a_transaction_may_poll_the_record_of_an_earlier_attempt() -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(0, "txn", (("send", "k", "a"),)), outcome=INFO)
+    row = builder.invoke(1, "txn", (("send", "k", "a"), ("poll",)))
+    builder.respond(row, (("send", "k", (None, "a")), ("poll", {"k": ((0, "a"),)})))
+    builder.respond(builder.invoke(2, "txn", (("poll",),)), (("poll", {"k": ((0, "a"), (1, "a"))}),))
+    results = verify(builder.build()).level_results
+    assert {result.verdict for result in results} == {HOLDS}
+
+
 @pytest.mark.parametrize(("offset", "verdict"), [(1, VIOLATED), (None, UNDECIDED)])
 def test_transactions_must_not_poll_each_others_equal_values(offset: int | None, verdict: Verdict) -> None:
     builder = Builder()

@@ -34,16 +34,29 @@ def match_copies(log: IndexedLog) -> dict[LogRecord, LogRecord]:
 
 
 def guess_senders(log: IndexedLog) -> dict[LogRecord, LogRecord]:
-    """Extend `log.senders`, which maps polls to the sends of their records, by a guess for the others."""
-    sends = {(copy.key, copy.offset, copy.value): send for send, copy in match_copies(log).items()}
-    sends |= {(send.key, send.offset, send.value): send for send in log.acknowledged}
-    guesses = {
-        poll: sends.get((poll.key, poll.offset, poll.value), message.sends[0])
-        for message in log.messages.values()
-        if message.sends
-        for poll in message.polls
-    }
-    return guesses | log.senders
+    """Extend `log.senders`, which maps polls to the sends of their records, by a guess for the others.
+
+    Unlike `match_copies`, this ignores the order of the log, and tries to avoid dirty reads. Each copy, in
+    the order in which they were seen, goes to a send that had begun by then: to one whose operation polled
+    nothing if possible, and otherwise to the first to complete.
+    """
+    invoked, returned = log.history.invoked.tolist(), log.history.returned.tolist()
+    polling_rows = {poll.row for poll in log.polled}
+    senders: dict[LogRecord, LogRecord] = {}
+    for message in (message for message in log.messages.values() if message.sends):
+        by_offset: dict[int | None, LogRecord] = {}
+        waiting, begun = deque(message.list_sends_without_offset()), list[tuple[bool, int, LogRecord]]()
+        offsets = [copy.offset for copy in message.list_unclaimed_copies()]
+        key = message.sends[0].key
+        for seen, offset in sorted((log.first_seen.get((key, offset), NEVER), offset) for offset in offsets):
+            while waiting and invoked[waiting[0].row] < seen:
+                send = waiting.popleft()
+                heappush(begun, (send.row in polling_rows, returned[send.row], send))
+            if begun:
+                by_offset[offset] = heappop(begun)[-1]
+        by_offset |= {send.offset: send for send in message.sends if send.offset is not None}
+        senders |= {poll: by_offset.get(poll.offset, message.sends[0]) for poll in message.polls}
+    return senders | log.senders
 
 
 def explain_equal_values(problem: str) -> str:
