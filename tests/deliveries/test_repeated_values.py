@@ -162,17 +162,27 @@ def test_each_acknowledged_send_needs_a_record_of_its_own(script: str, unread: i
     assert (" record unread" in result.sentence()) is bool(unread)
 
 
-@pytest.mark.parametrize("sends", ["a0 a1", "a b", "a a"])
-def test_a_final_read_must_have_each_acknowledged_record(sends: str) -> None:
-    history = build(f"{sends} [a] []")
-    is_poll = history.calls("poll")
+@pytest.mark.parametrize(
+    ("script", "verdict"),
+    [
+        ("a0 a1 [a] []", VIOLATED),
+        ("a b [a] []", VIOLATED),
+        ("a a [a] []", VIOLATED),
+        ("a a? [aa] [_a] []", UNDECIDED),  # the copy that vanished may be the acknowledged one
+        ("a a? [aa] [aa] []", HOLDS),
+    ],
+)
+def test_a_final_read_must_have_each_acknowledged_record(script: str, verdict: Verdict) -> None:
+    """The last two polls are the final read."""
+    history = build(script)
+    is_final = np.arange(len(history)) >= len(history) - 2
     history = replace(
         history,
-        process=np.where(is_poll, history.process[-1], history.process),
-        final=is_poll,
+        process=np.where(is_final, history.process[-1], history.process),
+        final=is_final,
         hints={"whole_final_polls": True},
     )
-    assert verify(history).level_result("at-least-once").verdict is VIOLATED
+    assert verify(history).level_result("at-least-once").verdict is verdict
 
 
 def test_a_copy_that_may_be_a_duplicate_proves_no_torn_transaction() -> None:

@@ -126,6 +126,8 @@ class MissingRecords(NamedTuple):
     """Those that no final read has."""
     lagging: dict[LogRecord, int]
     """Those that some final reads have, and others lack."""
+    vanished: list[LogRecord]
+    """Earlier polls of records that no final read has, and that may be those of acknowledged sends."""
 
 
 def compare_final_polls(log: IndexedLog) -> MissingRecords:
@@ -137,7 +139,7 @@ def compare_final_polls(log: IndexedLog) -> MissingRecords:
     successful poll finds nothing, which shows that it reached the end. It must have each record that was
     acknowledged before its first poll began.
     """
-    history, missing = log.history, MissingRecords({}, {})
+    history, missing = log.history, MissingRecords({}, {}, [])
     if history.final is None or not history.metadata.has_whole_final_polls:
         return missing
     reads = _collect_final_reads(log)
@@ -150,7 +152,23 @@ def compare_final_polls(log: IndexedLog) -> MissingRecords:
             missing.lost[send] = lacking[0]
         elif lacking:
             missing.lagging[send] = lacking[0]
+    if reads:
+        missing.vanished.extend(_find_vanished(log, min(history.invoked[first] for first, _ in reads)))
     return missing
+
+
+def _find_vanished(log: IndexedLog, start: int) -> Iterator[LogRecord]:
+    """Yield the unclaimed copies of repeated values that were polled before `start`, and by no final read."""
+    history = log.history
+    assert history.final is not None
+    final = {(poll.key, poll.offset) for poll in log.polled if history.final[poll.row]}
+    for message in log.messages_with_unclaimed_copies:
+        sends = message.list_sends_without_offset()
+        if len(message.sends) > 1 and any(history.outcome[send.row] == OK for send in sends):
+            for copy in message.list_unclaimed_copies():
+                is_missing = final.isdisjoint([(copy.key, copy.offset), (copy.key, None)])
+                if is_missing and history.returned[copy.row] < start:
+                    yield copy
 
 
 def _collect_final_reads(log: IndexedLog) -> dict[tuple[int, int], set[LogRecord]]:

@@ -83,10 +83,16 @@ class LogChecker:
         log = self._log
         final = log_losses.compare_final_polls(log)
         finding = self._summarise(log_losses.find_missing(log, final))
+        if finding.anomalies or finding.inconclusive:
+            return finding
         # A record that only some final reads lack is not lost, but the system had not settled either.
-        if final.lagging and not finding.anomalies and not finding.inconclusive:
+        if final.lagging:
             sentence = log_losses.report_missing_at_end(log, *next(iter(final.lagging.items()))).sentence
             return Finding(inconclusive=f"{sentence}; another final read has it, so a replica is behind")
+        if final.vanished:
+            poll = log.format_poll(final.vanished[0])
+            problem = f"an acknowledged record is lost: {poll}, but no final read did"
+            return Finding(inconclusive=explain_equal_values(problem))
         return finding
 
     def find_overtaken(self) -> Finding:
