@@ -33,9 +33,7 @@ from dscheck.consistency.interpretation.delete_results import report_unused_resu
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank
 from dscheck.consistency.isolation import check as isolation
-from dscheck.consistency.level_result import (
-    LevelResult,
-)
+from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice

@@ -38,12 +38,12 @@ def find_nonconsecutive_polls(log: IndexedLog) -> Iterator[Occurrence]:
     """Find consumers that went back, or that skipped a record which some other poll returned."""
     index = OffsetIndex(log.polled)
     for before, after in log.successive_polls:
-        sentence = f"{log.format_client(after)} polled {format_offset(after)} after offset {before.offset}"
         if get_offset(after) <= get_offset(before):
-            yield Occurrence("nonmonotonic-poll", sentence, (before, after))
+            yield Occurrence("nonmonotonic-poll", _format_move(log, before, after), (before, after))
         elif skipped := index.find_between(before, after):
-            yield Occurrence(
-                "poll-skip",
-                f"{sentence}, but {log.format_poll(skipped[0])}",
-                (skipped[0], before, after),
-            )
+            sentence = f"{_format_move(log, before, after)}, but {log.format_poll(skipped[0])}"
+            yield Occurrence("poll-skip", sentence, (skipped[0], before, after))
+
+
+def _format_move(log: IndexedLog, before: LogRecord, after: LogRecord) -> str:
+    return f"{log.format_client(after)} polled {format_offset(after)} after offset {before.offset}"

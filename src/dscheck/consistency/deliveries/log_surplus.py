@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from dscheck.common.formatting import join_with_and
+from dscheck.common.formatting import format_times, join_with_and
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
 from dscheck.consistency.deliveries.messages import Message, identify
 from dscheck.consistency.deliveries.records import LogRecord
@@ -60,7 +60,7 @@ def _find_duplicate(log: IndexedLog, message: Message) -> Occurrence | None:
         if record.offset is not None:
             copies.setdefault(record.offset, record)
     if len(copies) > len(message.sends):
-        return _report_duplicate(log, list(copies.values()), _format_times(len(message.sends)))
+        return _report_duplicate(log, list(copies.values()), format_times(len(message.sends)))
     return _find_early_duplicate(log, message) if len(copies) > 1 and log.history.ordered_in_time else None
 
 
@@ -77,7 +77,7 @@ def _find_early_duplicate(log: IndexedLog, message: Message) -> Occurrence | Non
         copies.setdefault(record.offset, record)
         needed = message.sends[len(copies) - 1]
         if len(copies) > 1 and time < history.invoked[needed.row]:
-            times = f"{_format_times(len(copies) - 1)} before the send of {log.format_client(needed)}"
+            times = f"{format_times(len(copies) - 1)} before the send of {log.format_client(needed)}"
             return _report_duplicate(log, list(copies.values()), times)
     return None
 
@@ -88,10 +88,6 @@ def _report_duplicate(log: IndexedLog, copies: Sequence[LogRecord], times: str) 
     )
     sentence = f"{log.format_value(copies[0])} was sent {times}, but is at {sightings}"
     return Occurrence("duplicate", sentence, tuple(copies))
-
-
-def _format_times(count: int) -> str:
-    return "once" if count == 1 else f"{count} times"
 
 
 def find_precommitted_reads(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) -> Iterator[Occurrence]:

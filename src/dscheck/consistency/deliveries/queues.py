@@ -21,7 +21,7 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from dscheck.common.formatting import plural
+from dscheck.common.formatting import format_times, plural
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
 from dscheck.consistency.operation_formatting import cite, explain_look_alike, format_value
@@ -177,7 +177,7 @@ class QueueChecker:
                 "unexpected", "message that was never sent", sentence, takes[:1], int(surplus.sum())
             )
         first, second = (cite(history, row) for row in takes[-2:])
-        times = "once" if len(puts) == 1 else f"{len(puts)} times"
+        times = format_times(len(puts))
         sentence = (
             f"{first} and {second} both removed {self._format_element(puts[0])}, which was added {times}"
         )
