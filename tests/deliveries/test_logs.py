@@ -168,6 +168,21 @@ def test_records_that_were_polled_without_offsets_prove_no_order(values: str, at
     assert verdicts == [Verdict.HOLDS, at_most_once, Verdict.UNDECIDED]
 
 
+@pytest.mark.parametrize(
+    ("operations", "is_vacuous"),
+    [
+        ([(0, "send", "a", None), (0, "send", "b", None)], True),
+        ([(0, "send", "a", 1), (1, "send", "b", 0)], True),
+        (SENT, False),
+        ([SENT[0], make_poll(1, A)], False),
+    ],
+)
+def test_session_ordered_says_if_it_compared_nothing(operations: Any, is_vacuous: bool) -> None:
+    result = verify(build_sequential(*operations), consistency=["session-ordered"])
+    assert result.level_result("session-ordered").vacuous is is_vacuous
+    assert ("not tested" in str(result)) is is_vacuous
+
+
 def test_assign_and_subscribe_reset_the_position() -> None:
     again = [make_poll(1, A, B), make_poll(1, A)]
     assert not verify(build_sequential(*SENT, *again))

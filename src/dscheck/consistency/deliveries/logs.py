@@ -63,6 +63,14 @@ class LogChecker:
         sent = sum(len(message.sends) for message in self._log.messages.values())
         return f"{plural(sent, 'record')} sent, {len(self._log.polled):,} polled"
 
+    def tests_session_order(self) -> bool:
+        """Whether a record was polled, or some process has two sends with offsets in one partition."""
+        log = self._log
+        if log.polled:
+            return True
+        sessions = {(int(log.history.process[send.row]), send.key) for send in log.acknowledged}
+        return len(sessions) < len(log.acknowledged)
+
     def warn_of_unpolled(self) -> tuple[str, ...]:
         """Return a warning if some committed records were never polled."""
         return (f"{self.unpolled}: poll every partition to its end",) if self.unpolled else ()

@@ -19,6 +19,7 @@ anomalies or a reason for being undecided, and `_check_each` makes a `LevelResul
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from time import perf_counter
 from typing import Final
 
@@ -88,7 +89,10 @@ def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
     def find(level: str) -> Finding:
         return log.find_overtaken() if level == "lossless" else log.find_reorderings(per_process=True)
 
-    return _check_each(history, levels, find, size=str(log), warn_of_loss=log.warn_of_unpolled)
+    results = _check_each(history, levels, find, size=str(log), warn_of_loss=log.warn_of_unpolled)
+    if not log.tests_session_order():
+        return [replace(result, vacuous=result.verdict is Verdict.HOLDS) for result in results]
+    return results
 
 
 def _check_each(
