@@ -48,6 +48,22 @@ _COMMANDS = [
     "matrix sqlite --times 1 --isolation deferred --json matrix.json",
     "conform ./lamp.py:Lamp --json conformance.json -- sh {inputs}/lamp_adapter.sh",
     "simulate echo --nodes 1 --runs 1 --into simulated --json simulation.json -- sh {inputs}/echo_node.sh",
+    "simulate unique-ids --nodes 1 --fault power --runs 10 --workers 1 --into simulated-power "
+    "-- sh {inputs}/counter_node.sh",
+    "record sqlite --for 1 --rate 10 --clients 2 --fault-command idle true true --fault-duration 0.05 "
+    "--into run-faults",
+    *(
+        f"explore {{inputs}}/containers.py:{search} --every 0.000001 "
+        f"--checkpoint checkpoint-containers-{name}"
+        for name, search in {
+            "variables": "Orders --states 300",
+            "direct": "Orders --states 300 --direct on",
+            "disk": "Orders --states 300 --disk .",
+            "messages": "Gossip --states 400",
+            "messages-direct": "Gossip --states 400 --direct on",
+            "symmetry": "Gossip --symmetry on",
+        }.items()
+    ),
 ]
 
 
@@ -63,9 +79,10 @@ def write(folder: Path) -> None:
             done = run(*(word.format(inputs=INPUTS) for word in command.split()))
             if done.exit_code not in (0, 1, 3) and "Raises" not in command:
                 print(f"exit code {done.exit_code}: {command}")
-    shutil.copy(INPUTS / "variants.py", folder)  # only now: a sweep depends on the files beside its model
+    for name in ("variants.py", "containers.py"):  # only now: a sweep depends on the files beside its model
+        shutil.copy(INPUTS / name, folder)
     shutil.rmtree(folder / "__pycache__", ignore_errors=True)
-    for file in folder.rglob("*.json"):
+    for file in (*folder.rglob("*.json"), *folder.rglob("*.html")):
         text = file.read_text("utf-8").replace(f"{Path(dscheck.__file__).parents[1]}/", "")
         file.write_text(
             text.replace(f"{INPUTS}/", "").replace(f"{folder}/", "").replace(str(folder), "."), "utf-8"
@@ -80,7 +97,7 @@ def answers(folder: Path) -> dict[str, Any]:
 def answer(path: Path) -> Any:
     """Open a copy of a stored file with the command that reads it, or that wrote it if none reads it."""
     with TemporaryDirectory() as folder, chdir(folder):
-        shutil.copy(path.with_name("variants.py" if "variant" in path.name else "lamp.py"), ".")
+        shutil.copy(path.with_name(_choose_model_file(path.name)), ".")
         (shutil.copytree if path.is_dir() else shutil.copy)(path, path.name)
         match path.name.partition("-")[0].removesuffix(".json"):
             case "history" | "run":
@@ -97,7 +114,7 @@ def answer(path: Path) -> Any:
                     "returned",
                 )
                 shown = [" ".join(repr(getattr(row, field)) for field in fields) for row in rows]
-                return {"operations": shown, **_verdicts(_json("verify", path.name))}
+                return {"operations": shown, **_verdicts(_json("verify", path.name)), **_plan(path)}
             case "result":
                 done = run("replay", path.name, "--dot", "trace.dot")
                 return {"exit_code": done.exit_code, "replayed": Path("trace.dot").exists()}
@@ -109,7 +126,8 @@ def answer(path: Path) -> Any:
                 stored = [json.loads(file.read_bytes()) for file in path.iterdir()]
                 return [[one["result"]["verdict"], one["result"] in stored] for one in table["searches"]]
             case "simulated":
-                done = run("replay", path.name, "--", "sh", INPUTS / "echo_node.sh")
+                node = "counter_node.sh" if "power" in path.name else "echo_node.sh"
+                done = run("replay", path.name, "--", "sh", INPUTS / node)
                 return {"exit_code": done.exit_code}
             case "mutation" | "validation" | "statistics" | "matrix" | "conformance" | "simulation":
                 # Nothing reads these, but their command may replace them.
@@ -121,6 +139,23 @@ def answer(path: Path) -> Any:
                 return {"exit_code": _json("prove", "./lamp.py:Lamp")["exit_code"]}
             case _:
                 return _verdicts(_json("verify", path.with_name("history-register.jsonl")))
+
+
+def _choose_model_file(name: str) -> str:
+    if "containers" in name:
+        return "containers.py"
+    return "variants.py" if "variant" in name else "lamp.py"
+
+
+def _plan(run_folder: Path) -> dict[str, Any]:
+    """What `record --plan` would repeat. Runs before release 0.4.0 have no plan."""
+    if not (run_folder / "plan.json").exists():
+        return {}
+    from dscheck.recording.plan_file import read_plan
+
+    saved = read_plan(run_folder)
+    steps = [f"{step.fault} at {step.time} for {step.duration} on {step.nodes}" for step in saved.plan.steps]
+    return {"plan": [saved.system, saved.workload, saved.load_options["clients"], saved.commands, steps]}
 
 
 def _json(*arguments: object) -> Any:

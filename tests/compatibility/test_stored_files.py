@@ -23,14 +23,14 @@ ANSWERS = {
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
-    if Path(name).stem in ("simulated", "simulation"):
+    if Path(name).name.startswith(("simulated", "simulation")):
         request.getfixturevalue("needs_supervisor")
     assert answer(RELEASES / name) == ANSWERS[name]
 
 
 @pytest.mark.parametrize(
     ("old", "new", "exit_code"),
-    [("A small model for", "# Reworded.\n\nA lamp for", 0), ("self.level += 1", "self.level += 2", 4)],
+    [("A small model for", "# Reworded.\n\nA lamp for", 0), ('"white", "yellow"', '"yellow"', 4)],
     ids=["reworded", "changed"],
 )
 def test_an_old_checkpoint_is_refused_only_if_the_model_behaves_differently(
