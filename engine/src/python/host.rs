@@ -175,6 +175,13 @@ pyo3::create_exception!(
     "The model has changed since the search began. Arguments: a tree or None, and its error text."
 );
 
+pyo3::create_exception!(
+    _engine,
+    LevelDiffers,
+    PyException,
+    "A level has another size than the expected one. Arguments: its depth, and its number of stored states."
+);
+
 /// Converts the error of a failed search. An exception from a callback is passed on unchanged.
 pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     let error = match error.downcast::<PyErr>() {
@@ -183,6 +190,9 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     };
     if let Some(changed) = error.downcast_ref::<crate::model::search::ModelChanged>() {
         return ModelChanged::new_err((changed.tree, changed.error_text.clone()));
+    }
+    if let Some(differs) = error.downcast_ref::<crate::model::search::LevelDiffers>() {
+        return LevelDiffers::new_err((differs.depth, differs.size));
     }
     match error.downcast::<std::io::Error>() {
         Ok(error) => PyErr::from(*error),

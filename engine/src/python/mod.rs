@@ -37,6 +37,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<rules::Rules>()?;
     module.add_class::<search::Search>()?;
     module.add_class::<search::Report>()?;
+    module.add_function(wrap_pyfunction!(search::read_level_sizes, module)?)?;
     module.add_class::<slot_codec::SlotCodec>()?;
     module.add_class::<dispatcher::Dispatcher>()?;
     module.add("NodeBase", node_base::create(module.py())?)?;
@@ -52,6 +53,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(interrupts::set_last_resort, module)?)?;
     module.add("Contradiction", module.py().get_type::<rules::Contradiction>())?;
     module.add("ModelChanged", module.py().get_type::<host::ModelChanged>())?;
+    module.add("LevelDiffers", module.py().get_type::<host::LevelDiffers>())?;
     module.add("WorkerLost", module.py().get_type::<cluster::WorkerLost>())?;
     histories::register(module)?;
     linearizability::register(module)?;

@@ -142,8 +142,7 @@ impl RecordWriter {
         is_commit: impl Fn(&mut Record) -> bool,
     ) -> io::Result<(RecordWriter, RecordReader)> {
         let file = OpenOptions::new().write(true).open(path)?;
-        let mut reader =
-            RecordReader { file: BufReader::new(File::open(path)?), unread_bytes: file.metadata()?.len() };
+        let mut reader = RecordReader::open(path)?;
         let (file_len, mut end) = (reader.unread_bytes, 0);
         while let Some(mut record) = reader.next()? {
             if is_commit(&mut record) {
@@ -180,6 +179,11 @@ pub struct RecordReader {
 }
 
 impl RecordReader {
+    pub fn open(path: &Path) -> io::Result<RecordReader> {
+        let file = File::open(path)?;
+        Ok(RecordReader { unread_bytes: file.metadata()?.len(), file: BufReader::new(file) })
+    }
+
     /// Returns the next record, or `None` at the end of the file or at a torn record.
     pub fn next(&mut self) -> io::Result<Option<Record>> {
         if self.unread_bytes < HEADER_BYTES as u64 {

@@ -164,7 +164,7 @@ impl BreadthFirst {
                     // On a record that is being read, `serialize` overwrites `levels` with the saved
                     // progress.
                     let model = self.levels.model_digest;
-                    self.levels.serialize(session, &mut record);
+                    self.levels.serialize(&mut session.reached_goals, &mut record);
                     if self.levels.model_digest != model {
                         return Err(ModelChanged::default().into());
                     }
@@ -183,6 +183,8 @@ impl BreadthFirst {
         if self.levels.ends.is_empty() {
             // The search is new. Write the model digest first, so that a resume can detect a changed model.
             self.levels.write_checkpoint(session);
+            self.levels
+                .check_next_size(self.backend.len(&session.space), &session.options.expected_levels)?;
             self.levels.start_level(self.backend.len(&session.space));
         }
         self.update_progress(session);
@@ -196,6 +198,8 @@ impl BreadthFirst {
             }
             self.levels.depth = depth as i64;
             self.backend.deduplicate(session)?;
+            self.levels
+                .check_next_size(self.backend.len(&session.space), &session.options.expected_levels)?;
             // The level gave no new state. The search is complete unless the depth limit kept some state from
             // being expanded.
             if self.backend.len(&session.space) == end {

@@ -13,6 +13,9 @@
 //!
 //! A resumed search replays them up to the last `Checkpoint`, and does the work after it again.
 //!
+//! A release that numbers the values in another way cannot replay the journal. It can still get the size of
+//! each level from `read_level_sizes`, and compare a new search with them.
+//!
 //! The *store* is the set of visited states. It has several append-only tables: the last has one key for each
 //! state, and the others have the parts that states share. A `States` record holds only the keys that were
 //! added since `Journal::written`. The search calls these methods, each after the event has happened:
@@ -36,9 +39,11 @@ use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use super::direct::DirectQueries;
+use super::levels::Levels;
 use super::new_states::NewStates;
 use super::session::SearchError;
 use super::space::StateSpace;
+use crate::model::expand::TreeSet;
 use crate::model::layout::Grouping;
 use crate::model::rules::RuleDigest;
 use crate::util::records::{Record, RecordReader, RecordWriter};
@@ -188,6 +193,22 @@ impl Journal {
     }
 }
 
+/// Returns the number of stored states in each level that was complete at the journal's last checkpoint.
+/// Nothing is replayed, and the file is not changed.
+///
+/// The sizes do not depend on how values are numbered, or on whether the states were in memory, on disk or
+/// on a cluster. They include the states beyond a bound. With symmetry reduction, they count orbits.
+pub fn read_level_sizes(path: &Path) -> io::Result<Vec<u64>> {
+    let mut reader = RecordReader::open(path)?;
+    let mut levels = Levels::new(0);
+    while let Some(mut record) = reader.next()? {
+        if RecordKind::read(&mut record) == RecordKind::Checkpoint {
+            levels.serialize(&mut TreeSet::default(), &mut record);
+        }
+    }
+    Ok(levels.sizes())
+}
+
 /// Writes or reads the duplicate flags of the states from number `first` on.
 pub fn serialize_duplicates(first: &mut usize, duplicates: &mut Vec<bool>, record: &mut Record) {
     record.serialize_number(first);
@@ -223,6 +244,28 @@ impl Error for ModelChanged {}
 impl From<ModelChanged> for SearchError {
     fn from(changed: ModelChanged) -> SearchError {
         SearchError::Failure(Box::new(changed))
+    }
+}
+
+/// A level of a repeated search has another number of states than it had in the first search.
+#[derive(Debug)]
+pub struct LevelDiffers {
+    pub depth: usize,
+    /// The number of stored states that it has now.
+    pub size: u64,
+}
+
+impl fmt::Display for LevelDiffers {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        write!(out, "level {} now has {} states", self.depth, self.size)
+    }
+}
+
+impl Error for LevelDiffers {}
+
+impl From<LevelDiffers> for SearchError {
+    fn from(differs: LevelDiffers) -> SearchError {
+        SearchError::Failure(Box::new(differs))
     }
 }
 

@@ -17,10 +17,11 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::block::{Block, WINDOW_STATES};
-use super::journal::RecordKind;
+use super::journal::{LevelDiffers, RecordKind};
 use super::report::{Finding, Tally};
 use super::session::{SearchError, Session};
 use super::task::Task;
+use crate::model::expand::TreeSet;
 use crate::util::records::Record;
 
 pub struct Levels {
@@ -73,6 +74,22 @@ impl Levels {
     pub fn start_level(&mut self, end: u64) {
         self.ends.push(end);
         self.pruned_before.push(self.tally.pruned);
+    }
+
+    /// Returns the number of stored states in each level: `[1, 3, 5]` if `ends` is `[1, 4, 9]`.
+    pub fn sizes(&self) -> Vec<u64> {
+        let starts = [0].iter().chain(&self.ends);
+        self.ends.iter().zip(starts).map(|(end, start)| end - start).collect()
+    }
+
+    /// Fails if the next level, which would end before state `end`, has another size than `expected` gives
+    /// for its depth. Any size is accepted beyond the end of `expected`.
+    pub fn check_next_size(&self, end: u64, expected: &[u64]) -> Result<(), LevelDiffers> {
+        let (depth, size) = (self.ends.len(), end - self.ends.last().unwrap_or(&0));
+        match expected.get(depth) {
+            Some(&expected_size) if size != expected_size => Err(LevelDiffers { depth, size }),
+            _ => Ok(()),
+        }
     }
 
     /// Returns whether the current level holds the initial states.
@@ -155,14 +172,14 @@ impl Levels {
     }
 
     /// Writes the progress to a record, or reads it from one.
-    pub fn serialize(&mut self, session: &mut Session, record: &mut Record) {
+    pub fn serialize(&mut self, reached_goals: &mut TreeSet, record: &mut Record) {
         record.serialize_number(&mut self.model_digest);
         self.tally.serialize(record);
         record.serialize_list(&mut self.goals, |(tree, index), record| {
             record.serialize_number(tree);
             record.serialize_number(index);
         });
-        session.reached_goals.serialize(record);
+        reached_goals.serialize(record);
         record.serialize_numbers(&mut self.ends);
         record.serialize_numbers(&mut self.pruned_before);
         record.serialize_number(&mut self.expanded);
@@ -178,7 +195,8 @@ impl Levels {
     /// Writes a checkpoint, if the search has a journal.
     pub fn write_checkpoint(&mut self, session: &mut Session) {
         if session.journal.is_some() {
-            let checkpoint = RecordKind::Checkpoint.build_record(|record| self.serialize(session, record));
+            let checkpoint = RecordKind::Checkpoint
+                .build_record(|record| self.serialize(&mut session.reached_goals, record));
             session.write_journal(|journal, _| journal.write_checkpoint(&checkpoint));
         }
     }

@@ -122,9 +122,10 @@ impl Search {
     /// * `disk`: a folder for the states that do not fit in memory, or that exceed `max_in_memory`.
     /// * `pool`: the workers of a cluster, which then own the states. A copy is kept on disk.
     /// * `pause_states`: pause once this many states are stored.
+    /// * `expected_levels`: the number of stored states that each of the first levels must have.
     #[pyo3(signature = (*, depth = None, states = None, seconds = None, memory = None, deadlock = false,
                         journal = None, sync_seconds = 600.0, disk = None, max_in_memory = None, pool = None,
-                        progress = None, pause = 0.2, pause_states = None))]
+                        progress = None, pause = 0.2, pause_states = None, expected_levels = Vec::new()))]
     #[allow(clippy::too_many_arguments)] // Python keyword arguments
     fn breadth_first(
         &self,
@@ -142,6 +143,7 @@ impl Search {
         progress: Option<Py<PyAny>>,
         pause: f64,
         pause_states: Option<u64>,
+        expected_levels: Vec<u64>,
     ) -> PyResult<Report> {
         let options = SearchOptions {
             max_depth: depth,
@@ -150,6 +152,7 @@ impl Search {
             limits: limits(seconds, memory)?,
             max_in_memory,
             check_deadlock: deadlock,
+            expected_levels,
         };
         let sync_seconds = Duration::try_from_secs_f64(sync_seconds)
             .map_err(|error| PyValueError::new_err(error.to_string()))?;
@@ -319,6 +322,12 @@ impl Search {
             Ok(data.space.successors(index))
         })
     }
+}
+
+/// Returns the number of stored states in each complete level of a checkpoint's journal.
+#[pyfunction]
+pub fn read_level_sizes(py: Python<'_>, journal: PathBuf) -> io::Result<Vec<u64>> {
+    py.detach(|| search::read_level_sizes(&journal))
 }
 
 /// Consumes a Ctrl-C that arrived as the search ended, and returns whether there was one. Otherwise Python

@@ -5,10 +5,21 @@ A checkpoint is a folder:
     search.json   the manifest: the model, its parameters, and the options that determine the result
     journal       written by the engine: the states, and its requests to run the model's methods
     lock          held by the process that searches
+    restarted/    a manifest and a journal that take the place of the two above; see below
 
 The journal holds numbers, not Python values. So a process that resumes must run the same methods in the same
 order, which gives each value its former number. If a method then behaves differently, the model has changed,
 and the checkpoint is refused.
+
+A journal of an earlier *encoding*, the way in which values are numbered, may fail to replay although the
+model is the same. The search is then *repeated* in `restarted`, and the former files are kept. The sizes of
+the levels do not depend on the encoding, so they take over the detection of a changed model:
+
+    former journal   repeated search
+    1, 3, 9          1, 3, 9, 20, ...    the sizes are confirmed, and the search goes on
+    1, 3, 9          1, 4                the checkpoint is refused, and `restarted` is removed
+
+After a further change of the encoding, `restarted` can have such a subfolder too.
 
 `explore` enters `open_checkpoint`, and each run of the engine enters `storage_options`. Much of `Checkpoint`
 serves folders of earlier releases: they may name a model or property by a former name, or be for an earlier
@@ -31,16 +42,17 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any, Final
+from typing import IO, TYPE_CHECKING, Any, Final, NoReturn
 
 from dscheck._compat.catalogue import list_class_names
 from dscheck._compat.translation import translate_names
-from dscheck._engine import ModelChanged
+from dscheck._engine import LevelDiffers, ModelChanged, read_level_sizes
 from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
+from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
 from dscheck.common.stored import CHECKPOINT, JOURNAL, Format, Shape, StoredFileError
 from dscheck.common.text import escape_unprintable
@@ -51,18 +63,24 @@ if TYPE_CHECKING:
     from dscheck.checker.search.request import Request
 
 SCHEMA: Final = CHECKPOINT.schema
-_ENCODING: Final = 2
+_ENCODING: Final = 3
 """The version of the way in which values are numbered. A manifest without one has version 1."""
 _RESTARTED: Final = "restarted"
-"""The subfolder of the search that replaces one whose states may be wrong."""
+"""The subfolder of the search that replaces one that cannot be resumed."""
 _MANIFEST_SHAPE: Final = {
     "search": dict,
     "revision?": (int, None),
+    "encoding?": int,
+    "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
-"""The manifest's fields; "?" marks an optional one. "exchanges" has the symmetry classes."""
+"""The manifest's fields; "?" marks an optional one.
+
+"exchanges" has the symmetry classes. Only a repeated search has "expected_levels": the number of stored
+states in each complete level of the former journal.
+"""
 
 
 class CheckpointError(DscheckError):
@@ -71,6 +89,10 @@ class CheckpointError(DscheckError):
 
 class OutdatedCheckpointError(CheckpointError):
     """The model has changed, so the states in a checkpoint are of no use."""
+
+
+class CheckpointReopened(CheckpointError):  # noqa: N818 - it never reaches the user
+    """The checkpoint has prepared another attempt, so the caller must start the search again."""
 
 
 def read_checkpoint_file(file: Path, stored: Format, shape: Shape) -> dict[str, Any] | None:
@@ -107,9 +129,16 @@ class Checkpoint:
         `interval` is the number of seconds between two syncs of the journal to the disk.
         """
         self.folder, self._interval, self._request = folder, interval, request
-        self._open(folder / _RESTARTED if (folder / _RESTARTED / "search.json").exists() else folder, model)
+        self._requested_model = model
+        self.model = model
+        """The model, in the revision with which the search began."""
+        while (folder / _RESTARTED / "search.json").exists():
+            folder /= _RESTARTED
+        self._open(folder)
 
-    def _open(self, folder: Path, model: Model) -> None:
+    def _open(self, folder: Path, **fields: Any) -> None:
+        """Read the manifest in this folder. If there is none, create one that also has the `fields`."""
+        model = self._requested_model
         self._file, self._journal = folder / "search.json", folder / "journal"
         self.has_live_copies = False
         """Whether `copy(node)` must read the node's current values, as in release 0.2.0."""
@@ -119,13 +148,15 @@ class Checkpoint:
             )
         stored = read_checkpoint_file(self._file, CHECKPOINT, _MANIFEST_SHAPE)
         self._manifest = stored or {
-            "search": {"dscheck": version(), **_describe_search(model, self._request)},
-            "revision": find_revision(type(model)),
+            "search": {"dscheck": version(), **_describe_search(self.model, self._request)},
+            "revision": find_revision(type(self.model)),
             "encoding": _ENCODING,
+            **fields,
         }
+        if "expected_levels" in self._manifest and folder == self.folder:
+            del self._manifest["expected_levels"]  # the subfolder is used alone, without its former files
         self._translate_former_names(type(model))
         self.model = self._restore_revision(model)
-        """The model, in the revision with which the search began."""
         self.has_former_revision = self.model is not model
         for name, value in _describe_search(self.model, self._request).items():
             if (before := self._manifest["search"].get(name)) != value:
@@ -184,7 +215,7 @@ class Checkpoint:
 
     def restart(self, symmetry_classes: dict[str, Any]) -> None:
         """Discard all states, because the search restarts with other symmetry classes."""
-        self._journal.unlink(missing_ok=True)
+        self._discard_states()
         self._manifest["exchanges"] = symmetry_classes
         self._save()
 
@@ -199,9 +230,13 @@ class Checkpoint:
 
     def restart_without(self, failed_properties: list[str]) -> None:
         """Discard all states, because the search restarts with fewer properties."""
-        self._journal.unlink(missing_ok=True)
+        self._discard_states()
         self._manifest["failed_properties"] = failed_properties
         self._save()
+
+    def _discard_states(self) -> None:
+        self._journal.unlink(missing_ok=True)
+        self._manifest.pop("expected_levels", None)  # they depend on the symmetry classes and the monitors
 
     def wrap_progress(
         self, progress: Callable[[dict[str, Any]], None] | None
@@ -243,20 +278,103 @@ class Checkpoint:
         if not self.has_live_copies:
             self.has_live_copies = True
             return
-        folder = self.folder / _RESTARTED
-        with wrap_write_errors(folder):
-            folder.mkdir(exist_ok=True)
-        self._open(folder, self.model)
+        self._open_subfolder()
+        self._warn_of_copies()
+
+    def _warn_of_copies(self) -> None:
         _log_warning(
             f"the states in {self.folder} may be wrong: {type(self.model).__name__} uses copies of nodes, "
             "and this search began with a release in which `copy` and `deepcopy` returned the node itself. "
-            f"Its files are kept, and the search starts again in {folder}"
+            f"Its files are kept, and the search starts again in {self._file.parent}"
+        )
+
+    def _open_subfolder(self, **fields: Any) -> None:
+        """Start a new search beside the current files, which are kept. `fields` go into its manifest."""
+        folder = self._file.parent / _RESTARTED
+        with wrap_write_errors(folder):
+            folder.mkdir(exist_ok=True)
+        self._open(folder, **fields)
+
+    def _close_subfolder(self) -> None:
+        """Remove a repeated search, and return to the former files."""
+        folder = self._file.parent
+        with wrap_write_errors(folder):
+            self._journal.unlink(missing_ok=True)  # first, since a journal without a manifest is refused
+            self._file.unlink()
+        with suppress(OSError):  # it may contain other files
+            folder.rmdir()
+        self._open(folder.parent)
+
+    @property
+    def _expected_levels(self) -> list[int]:
+        return list(self._manifest.get("expected_levels", ()))
+
+    def _read_level_sizes(self) -> list[int]:
+        try:
+            return read_level_sizes(self._journal)
+        except OSError as error:
+            raise CheckpointError(f"cannot read {self._journal}: {error}") from None
+
+    def handle_failed_replay(self, change: str, *, has_copies: bool) -> NoReturn:
+        """Prepare another attempt after the journal has failed to replay, or refuse the checkpoint.
+
+        `change` says what differs from the journal, and `has_copies` whether the model copies nodes.
+        """
+        if self.predates_node_copies and has_copies:  # the cause may be the changed meaning of a copy
+            raise CopyMismatch(change) from None
+        if self._expected_levels and len(self._read_level_sizes()) < len(self._expected_levels):
+            # An earlier process repeated a part of the search, perhaps with an edit that has since been
+            # undone. The former files have more progress, so they decide whether the model has changed.
+            self._close_subfolder()
+            raise CheckpointReopened
+        if self._manifest.get("encoding", 1) < _ENCODING:
+            self._begin_repeat()
+            raise CheckpointReopened
+        raise self._report_changed_model(change) from None
+
+    def _begin_repeat(self) -> None:
+        # The sizes are comparable only with the same symmetry classes and properties.
+        names = ("exchanges", "failed_properties")
+        kept = {name: self._manifest[name] for name in names if name in self._manifest}
+        self._open_subfolder(expected_levels=self._read_level_sizes(), **kept)
+        _log_warning(
+            f"the search in {self.folder} is repeated from the start, because an earlier release saved it "
+            "and numbered the values differently, or the model has changed. The counts of states will be "
+            f"compared. The former files are kept, and progress is saved in {self._file.parent}"
+        )
+
+    def handle_different_level(self, depth: int, size: int, *, has_copies: bool) -> NoReturn:
+        """Refuse the checkpoint, because the repeated search has found `size` states at this depth.
+
+        If the meaning of a copy of a node may explain that, prepare another attempt instead.
+        """
+        former = read_checkpoint_file(self._file.parent.with_name("search.json"), CHECKPOINT, _MANIFEST_SHAPE)
+        if has_copies and former is not None and "revision" not in former:  # as `predates_node_copies`
+            del self._manifest["expected_levels"]
+            self._save()
+            self._warn_of_copies()
+            raise CheckpointReopened
+        expected = self._expected_levels[depth]
+        self._close_subfolder()
+        raise self._report_changed_model(
+            f"the checkpoint has {plural(expected, 'state')} at depth {depth}, but a new search has {size:,} "
+            "(if the model is the same, the earlier release searched it wrongly)"
+        ) from None
+
+    def _report_changed_model(self, change: str) -> OutdatedCheckpointError:
+        return OutdatedCheckpointError(
+            f"{type(self.model).__name__} has changed since this search began: {change}; "
+            "start a new search in another folder"
         )
 
     @property
     def engine_options(self) -> dict[str, Any]:
-        """The keyword arguments that make the engine write the journal."""
-        return {"journal": self._journal, "sync_seconds": self._interval}
+        """The keyword arguments that make the engine write the journal, and check a repeated search."""
+        return {
+            "journal": self._journal,
+            "sync_seconds": self._interval,
+            "expected_levels": self._expected_levels,
+        }
 
 
 @contextmanager
@@ -265,7 +383,8 @@ def storage_options(
 ) -> Iterator[dict[str, Any]]:
     """Yield the engine's disk and journal arguments, and turn its storage errors into CheckpointError.
 
-    `disk` is the folder for states that are stored on disk, if any.
+    `disk` is the folder for states that are stored on disk, if any. After CopyMismatch or CheckpointReopened,
+    the caller must search again.
     """
     try:
         if disk is not None:
@@ -274,15 +393,12 @@ def storage_options(
         if checkpoint is not None:
             checkpoint.upgrade()
     except ModelChanged as error:
-        # A method behaves differently than in the journal. If the model copies nodes, the cause may be the
-        # changed meaning of a copy, and not an edit. `system.spec` is the abstract model of a @refines.
-        has_copies = system.has_copies or (system.spec is not None and system.spec.has_copies)
-        if checkpoint is not None and checkpoint.predates_node_copies and has_copies:
-            raise CopyMismatch(_describe_change(error, system)) from None
-        raise OutdatedCheckpointError(
-            f"{type(system.model).__name__} has changed since this search began: "
-            f"{_describe_change(error, system)}; start a new search in another folder"
-        ) from None
+        assert checkpoint is not None
+        checkpoint.handle_failed_replay(_describe_change(error, system), has_copies=_has_copies(system))
+    except LevelDiffers as error:
+        assert checkpoint is not None
+        depth, size = error.args
+        checkpoint.handle_different_level(depth, size, has_copies=_has_copies(system))
     except OSError as error:
         folders = [disk, checkpoint and checkpoint.folder]
         location = (
@@ -321,6 +437,11 @@ def open_checkpoint(folder: Path, interval: float, model: Model, request: Reques
                 with suppress(OSError):
                     lock_file.unlink()
             raise
+
+
+def _has_copies(system: System) -> bool:
+    """Whether the model, or the abstract model of its @refines, has copied a node so far."""
+    return system.has_copies or (system.spec is not None and system.spec.has_copies)
 
 
 def _describe_change(error: ModelChanged, system: System) -> str:

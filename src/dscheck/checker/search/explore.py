@@ -7,7 +7,7 @@ search itself. In three cases the search is repeated:
   and that subclasses need not satisfy. The next search leaves it out; see `omissions`.
 * The model compares values with `is`, and methods have run directly, that is, without a record of what they
   read. The next search records every run, so that it can be checked.
-* A checkpoint of release 0.2.0 needs another treatment of copies of nodes.
+* A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
 
 The options are split into a `Request`, which says what to search, and `RunOptions`, such as the number of
 workers. A model that is given by name or class arrives in `explore` as a `DeferredModel`: its class and
@@ -30,7 +30,7 @@ from dscheck.checker.notation.parameters import resolve_parameters
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.checker.search.checkpoint import Checkpoint, open_checkpoint
+from dscheck.checker.search.checkpoint import Checkpoint, CheckpointReopened, open_checkpoint
 from dscheck.checker.search.exploration import Exploration
 from dscheck.checker.search.interrupts import raise_if_interrupted
 from dscheck.checker.search.omissions import find_failed, omit_properties
@@ -332,6 +332,8 @@ def _run_with_fitting_copies(
         return exploration.run(progress)
     except CopyMismatch:
         checkpoint.resolve_copy_mismatch()
+        return None
+    except CheckpointReopened:
         return None
     finally:
         uses_live_copies.reset(token)
