@@ -16,6 +16,9 @@ from compatibility.stored_files import answer
 from dscheck import explore
 from dscheck._engine import ModelChanged, read_level_sizes
 from dscheck.checker.search.checkpoint import _ENCODING, Checkpoint
+from dscheck.common.cluster import Cluster
+from search.test_checkpoint import mark_as_earlier_release, read_files, truncate_journal
+from search.test_disk import search_on_disk
 
 RELEASES = Path(__file__).with_name("releases")
 FILES = RELEASES / "fc367ae2" / "files"
@@ -24,10 +27,6 @@ REPEATED = "is repeated from the start"
 
 def read_answer(path: Path) -> Any:
     return json.loads((path.parents[1] / "answers.json").read_bytes())[path.name]
-
-
-def read_files(folder: Path) -> dict[Path, bytes]:
-    return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
 
 
 def list_folders(pattern: str) -> Iterator[Any]:
@@ -114,3 +113,25 @@ def test_other_counts_are_refused_and_the_folder_is_left_alone(
     assert output.endswith(f"--checkpoint {kept}-2")
     assert read_files(kept) == files
     assert not (kept / "restarted").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_old_journal_replays")
+@pytest.mark.parametrize("symmetry", ["on", "off"])
+@pytest.mark.parametrize("storage", ["disk", "cluster"])
+def test_a_search_on_disk_or_on_a_cluster_is_repeated(storage: str, symmetry: str, tmp_path: Path) -> None:
+    folder = tmp_path / "kept"
+    options = {"nodes": 4, "symmetry": symmetry, "checkpoint": folder, "checkpoint_interval": 0}
+
+    def search(size: int) -> list[int]:
+        if storage == "disk":
+            return search_on_disk(size, tmp_path, "two_phase_commit", **options)["covered"]["levels"]
+        return list(explore("two_phase_commit", cluster=Cluster(size), **options).levels)
+
+    expected = search(2)
+    truncate_journal(folder, 0.9)
+    mark_as_earlier_release(folder)
+    assert search(3) == expected
+    former = read_level_sizes(folder / "journal")
+    assert len(former) > 3
+    assert read_level_sizes(folder / "restarted" / "journal")[: len(former)] == former

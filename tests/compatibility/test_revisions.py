@@ -95,7 +95,8 @@ def test_the_checkpoint_of_a_changed_model_is_left_as_it_was(release, command, t
         (kept / "lock").unlink()
     with (kept / "journal").open("ab") as journal:
         journal.write(b"a torn write")
-    Path("lamp.py").write_text((release / "files" / "lamp.py").read_text().replace("+= 1", "+= 2"))
+    source = (release / "files" / "lamp.py").read_text()
+    Path("lamp.py").write_text(source.replace("+= 1", "+= 2").replace('"yellow"', '"yellow", "red"'))
     before = read_folder(kept)
     refused = dscheck(*command.split())
     assert (refused.exit_code, "Lamp has changed since" in refused.output) == (4, True)
