@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import itertools
 import json
 import subprocess
 import sys
@@ -16,6 +17,7 @@ from benchmarks.process import call, measure
 
 _MODELS: Final = Path(__file__).with_name("models.py")
 _RAFT_ENTRIES: Final = 80
+_KEPT_TASKS: Final = 20
 
 
 def _list_raft_events(entries: int) -> Iterator[dict[str, Any]]:
@@ -32,11 +34,21 @@ def _list_raft_events(entries: int) -> Iterator[dict[str, Any]]:
         yield {"action": "advance_commit", "node": "s1"}
 
 
+def _list_task_events() -> Iterator[dict[str, Any]]:
+    for task in itertools.count():
+        yield {"action": "start", "task": task}
+        yield {"action": "finish", "task": task}
+        if task >= _KEPT_TASKS:
+            yield {"action": "forget", "task": task - _KEPT_TASKS}
+
+
 def _list_generated_cases() -> Iterator[tuple[str, list[str], Iterable[dict[str, Any]]]]:
     """Yield the name, the model with its options, and the records of each case."""
     for count in (20_000, 100_000):
         yield f"{count:,} appends to a list", [f"{_MODELS}:Journal"], [{"action": "append"}] * count
         yield f"{count:,} additions to a set", [f"{_MODELS}:Registry"], [{"action": "register"}] * count
+    tasks = itertools.islice(_list_task_events(), 100_000)
+    yield f"100,000 changes to a dict of {_KEPT_TASKS} dicts", [f"{_MODELS}:Tasks"], tasks
     raft = ["raft", "--requests", str(_RAFT_ENTRIES)]
     yield f"`raft` commits {_RAFT_ENTRIES} entries", raft, _list_raft_events(_RAFT_ENTRIES)
     for count in (1, 10_000):

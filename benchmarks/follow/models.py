@@ -1,5 +1,7 @@
 """Models whose variables grow along a log, or whose actions have many combinations of arguments."""
 
+from typing import Any
+
 from dscheck import Model, action, always, var
 
 
@@ -21,6 +23,26 @@ class Registry(Model):
     @always
     def is_dense(self) -> bool:
         return len(self.known) not in self.known
+
+
+class Tasks(Model):
+    tasks: dict[int, dict[str, Any]] = var({})
+
+    @action
+    def start(self, task: int) -> None:
+        self.tasks[task] = {"state": "running", "tries": 1}
+
+    @action
+    def finish(self, task: int) -> None:
+        self.tasks[task]["state"] = "done"
+
+    @action
+    def forget(self, task: int) -> None:
+        del self.tasks[task]
+
+    @always
+    def few_run(self) -> bool:
+        return sum(task["state"] == "running" for task in self.tasks.values()) <= 2
 
 
 class Transfers(Model):

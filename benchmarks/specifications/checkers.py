@@ -1,0 +1,54 @@
+"""The whole commands of dscheck and TLC for one case, and the parsers of their output."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from benchmarks.explore.comparison import Checker, SearchStats
+from benchmarks.explore.peers import tlc
+from benchmarks.process import BenchmarkError
+from benchmarks.specifications.suite import Case, Size
+
+DSCHECK: Final = (sys.executable, "-c", "from dscheck.cli import main; main()")
+"""What the installed script does."""
+WITHOUT_NETWORK: Final = ("unshare", "--map-root-user", "--net")
+
+
+def build_dscheck(case: Case, size: Size, program: Sequence[str]) -> Checker:
+    command = [*program, "explore", str(case.model), "--workers", "1"]
+    for name, value in size.params.items():
+        command += [f"--{name.replace('_', '-')}", str(value)]
+    return Checker("dscheck", command, parse_dscheck, reduces=True)
+
+
+def parse_dscheck(printed: str) -> SearchStats:
+    """Parse the number of states, and the number of visited states if symmetry made that smaller."""
+    covered = re.search(r"^ +covered +([\d,]+) states", printed, re.MULTILINE)
+    if covered is None:
+        raise BenchmarkError(f"dscheck printed no state count:\n{printed[-2000:]}")
+    visited = re.search(r"^ +visited +([\d,]+) of them", printed, re.MULTILINE)
+    return SearchStats(
+        int(covered[1].replace(",", "")), visited=int(visited[1].replace(",", "")) if visited else None
+    )
+
+
+def build_tlc(case: Case, size: Size, jar: Path, examples: Path, folder: Path) -> Checker:
+    """Configure TLC in an empty folder. That is also its home, with the file that turns statistics off."""
+    (folder / ".tlaplus").mkdir()
+    (folder / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")
+    config = folder / "model.cfg"
+    config.write_text(case.configure(**size.params))
+    program = [*WITHOUT_NETWORK, *tlc.JAVA, f"-Duser.home={folder}", "-cp", str(jar), "tlc2.TLC"]
+    # -deadlock turns deadlock checking off. Without -noGenerateSpecTE, an error would write to the checkout.
+    options = ["-workers", "1", "-deadlock", "-noGenerateSpecTE"]
+    files = ["-metadir", str(folder / "states"), "-config", str(config), str(case.locate_module(examples))]
+    return Checker(tlc.NAME, [*program, *options, *files], _parse_tlc)
+
+
+def _parse_tlc(printed: str) -> SearchStats:
+    """Leave out the transitions, because a port may reach the same successor in fewer or more ways."""
+    return SearchStats(tlc.parse_output(printed).states)

@@ -1,0 +1,173 @@
+"""The pairs of a Python model and a TLA+ module, with their sizes and TLC's configurations.
+
+The published modules are those of https://github.com/tlaplus/Examples at commit 32a32c7b0b97.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from itertools import combinations
+from pathlib import Path
+from typing import Final
+
+_FOLDER: Final = Path(__file__).resolve().parent
+
+
+@dataclass(frozen=True)
+class Size:
+    params: Mapping[str, int]
+    states: int
+    """The number of distinct states that TLC finds, without symmetry."""
+
+
+@dataclass(frozen=True)
+class Case:
+    name: str
+    module: str
+    """The TLA+ file: in the checkout's `specifications` if it is published, and otherwise in `tla`."""
+    configure: Callable[..., str]
+    """Takes the model's parameters, and returns TLC's configuration."""
+    full: Size
+    small: Size
+    is_published: bool = True
+
+    @property
+    def model(self) -> Path:
+        return _FOLDER / "models" / f"{self.name}.py"
+
+    def locate_module(self, examples: Path) -> Path:
+        return (examples / "specifications" if self.is_published else _FOLDER / "tla") / self.module
+
+
+def _format_set(elements: Iterable[object]) -> str:
+    return "{" + ", ".join(map(str, elements)) + "}"
+
+
+def _format_model_values(prefix: str, count: int) -> str:
+    return _format_set(f"{prefix}{i}" for i in range(count))
+
+
+def _configure_btree(max_key: int, value_count: int, page_count: int) -> str:
+    return f"""
+        SPECIFICATION Spec
+        CONSTANTS MaxKey = {max_key} Vals = {_format_model_values("v", value_count)} MaxNode = {page_count}
+            MaxOccupancy = 2 NIL = nil MISSING = missing
+            READY = ready GET_VALUE = get_value UPDATE_LEAF = update_leaf ADD_TO_LEAF = add_to_leaf
+            FIND_LEAF_TO_ADD = find_leaf_to_add WHICH_TO_SPLIT = which_to_split
+            SPLIT_LEAF = split_leaf SPLIT_INNER = split_inner
+            SPLIT_ROOT_LEAF = split_root_leaf SPLIT_ROOT_INNER = split_root_inner
+        INVARIANTS TypeOk InnersMustHaveLast LeavesCantHaveLast KeyOrderPreserved KeysInLeavesAreUnique
+            FreeNodesRemain
+    """
+
+
+def _configure_disruptor(writers: int, readers: int, size: int, max_published: int) -> str:
+    return f"""
+        SPECIFICATION Spec
+        CONSTANTS Size = {size} MaxPublished = {max_published} NULL = NULL
+            Writers = {_format_model_values("w", writers)} Readers = {_format_model_values("r", readers)}
+        CONSTRAINT StateConstraint
+        INVARIANTS TypeOk NoDataRaces
+    """
+
+
+def _configure_key_value_store(key_count: int, value_count: int, transaction_count: int) -> str:
+    return f"""
+        SPECIFICATION Spec
+        CONSTANTS Key = {_format_model_values("k", key_count)} Val = {_format_model_values("v", value_count)}
+            TxId = {_format_model_values("t", transaction_count)} NoVal = NoVal
+        INVARIANTS TypeInvariant TxLifecycle
+    """
+
+
+def _configure_lamport_mutex(processes: int, max_clock: int) -> str:
+    return f"""
+        SPECIFICATION Spec
+        CONSTANTS N = {processes} maxClock = {max_clock} MaxNat = {max_clock + 1} Nat <- NatOverride
+        CONSTRAINT ClockConstraint
+        INVARIANTS TypeOK BoundedNetwork Mutex
+    """
+
+
+def _configure_multi_paxos(replicas: int, writes: int, reads: int, max_ballot: int) -> str:
+    return f"""
+        SPECIFICATION Spec
+        CONSTANTS Replicas = {_format_model_values("s", replicas)} MaxBallot = {max_ballot}
+            Writes = {_format_model_values("w", writes)} Reads = {_format_model_values("r", reads)}
+        INVARIANTS TypeOK Linearizability
+    """
+
+
+def _configure_paxos_commit(rm_count: int, acceptor_count: int, ballots: int) -> str:
+    acceptors = [f"a{i}" for i in range(acceptor_count)]
+    majorities = map(_format_set, combinations(acceptors, acceptor_count // 2 + 1))
+    return f"""
+        SPECIFICATION PCSpec
+        CONSTANTS RM = {_format_model_values("r", rm_count)} Ballot = {_format_set(range(ballots))}
+            Acceptor = {_format_set(acceptors)} Majority = {_format_set(majorities)}
+        INVARIANT PCTypeOK
+    """
+
+
+def _configure_isr(max_version: int) -> str:
+    return f"INIT Init NEXT Next CONSTANTS MaxVersion = {max_version} MaxOffset = 2 INVARIANT Holds"
+
+
+def _configure_jobs() -> str:
+    return "INIT Init NEXT Next INVARIANT Holds"
+
+
+CASES: Final = (
+    Case(
+        "btree",
+        "btree/btree.tla",
+        _configure_btree,
+        full=Size({"max_key": 4, "value_count": 3, "page_count": 8}, 374_727),
+        small=Size({"max_key": 4, "value_count": 1, "page_count": 8}, 4_455),
+    ),
+    Case(
+        "disruptor",
+        "Disruptor/Disruptor_MPMC.tla",
+        _configure_disruptor,
+        full=Size({"writers": 3, "readers": 3, "size": 4, "max_published": 10}, 1_149_589),
+        small=Size({"writers": 2, "readers": 2, "size": 2, "max_published": 6}, 1_401),
+    ),
+    Case(
+        "key_value_store",
+        "KeyValueStore/KeyValueStore.tla",
+        _configure_key_value_store,
+        full=Size({"key_count": 2, "value_count": 4, "transaction_count": 2}, 441_225),
+        small=Size({"key_count": 2, "value_count": 1, "transaction_count": 2}, 3_600),
+    ),
+    Case(
+        "lamport_mutex",
+        "lamport_mutex/MCLamportMutex.tla",
+        _configure_lamport_mutex,
+        full=Size({"processes": 3, "max_clock": 6}, 724_274),
+        small=Size({"processes": 3, "max_clock": 3}, 10_209),
+    ),
+    Case(
+        "multi_paxos",
+        "MultiPaxos-SMR/MultiPaxos_MC.tla",
+        _configure_multi_paxos,
+        full=Size({"replicas": 3, "writes": 1, "reads": 0, "max_ballot": 3}, 730_888),
+        small=Size({"replicas": 2, "writes": 1, "reads": 1, "max_ballot": 2}, 1_163),
+    ),
+    Case(
+        "paxos_commit",
+        "transaction_commit/PaxosCommit.tla",
+        _configure_paxos_commit,
+        full=Size({"rm_count": 1, "acceptor_count": 4, "ballots": 3}, 615_227),
+        small=Size({"rm_count": 1, "acceptor_count": 3, "ballots": 2}, 1_461),
+    ),
+    Case(
+        "lists_of_dicts",
+        "Isr.tla",
+        _configure_isr,
+        full=Size({"max_version": 5}, 721_784),
+        small=Size({"max_version": 2}, 4_088),
+        is_published=False,
+    ),
+    Case("jobs", "Jobs.tla", _configure_jobs, Size({}, 186_624), Size({}, 186_624), is_published=False),
+)
