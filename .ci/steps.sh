@@ -105,7 +105,7 @@ style() {
 
 types() {
     mypy
-    stubtest --allowlist <(echo 'dscheck\._engine\.(Path|Step|Buffer|DirectCall|DirectQuery|DirectReply|__all__)') dscheck._engine
+    stubtest --allowlist <(echo 'dscheck\._engine\.(Path|Step|Buffer|DirectCall|__all__)') dscheck._engine
 }
 
 engine() {

@@ -42,7 +42,7 @@ LAYERS = [
     ["dscheck.consistency"],
     ["dscheck.simulation"],
     ["dscheck.checker.notation"],
-    ["dscheck.checker.catalogue", "dscheck.checker.plain"],
+    ["dscheck.checker.catalogue"],
     ["dscheck.checker.rules"],
     ["dscheck.checker.traces"],
     ["dscheck.checker.search"],
@@ -210,7 +210,7 @@ def test_no_dead_definitions() -> None:
     used.update(
         word
         for path in list_files(".rs", "engine")
-        for word in re.findall(r'call_method\d?\((?:py, )?"(\w+)"', path.read_text("utf-8"))
+        for word in re.findall(r'call_method\d?\((?:py, )?(?:intern!\(py, )?"(\w+)"', path.read_text("utf-8"))
     )
     dead = []
     for path in list_modules().values():

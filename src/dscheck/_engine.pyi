@@ -28,7 +28,7 @@ import pathlib
 from array import array
 from collections.abc import Callable, Iterable, Sequence
 from os import PathLike
-from typing import Any, Protocol, Self, TypeAlias, final, type_check_only
+from typing import Any, Protocol, Self, TypeAlias, TypeVar, final, type_check_only
 
 import numpy as np
 import numpy.typing as npt
@@ -42,16 +42,10 @@ Path: TypeAlias = list[tuple[int, int]]
 """One run's path in a decision tree: (observation, result) pairs, or (-arity, pick) for a choice."""
 Step: TypeAlias = tuple[int, list[int], list[int]]
 """(tree or -1 for an initial state, picks, slot values after the step)."""
-DirectQuery: TypeAlias = tuple[
-    list[tuple[int, int]], list[int], list[tuple[list[tuple[int, int]], list[int]]]
-]
-"""(changes, trees, steps). The (slot, value) changes lead to the state from the previous query's, or from all
-zeros. Each step is its changes to the state, and the trees of the step properties to evaluate on it.
-"""
+_T = TypeVar("_T")
+
 DirectCall: TypeAlias = tuple[Callable[..., Any], tuple[Any, ...], bool, int | None]
 """A function, its arguments, whether it is a step, and the leaf of True if it is a boolean predicate."""
-DirectReply: TypeAlias = int | list[tuple[list[int], int]]
-"""A leaf, or the (picks, leaf) of each enabled branch. After an empty list, `plan` must track the tree."""
 
 class Contradiction(Exception):  # noqa: N818
     """A run diverged from an earlier run that had made the same observations.
@@ -211,8 +205,26 @@ class DirectRunner(Protocol):
         Return whether to learn each footprint, and all trees whose gaps get direct runs from now on; these
         must include the other missed ones. None learns all footprints and keeps the direct trees.
         """
-    def run(self, queries: list[DirectQuery], /) -> list[DirectReply]:
-        """Return the reply of every tree of every query, in order."""
+    def announce(self, batches: list[DirectBatch], cores: int, /) -> None:
+        """Note the batches of the next calls of `run`, which may use these cores. An empty list ends that."""
+    def run(self, batch: DirectBatch, /) -> None:
+        """Set the results of a batch. After a run without a result, `plan` must track its tree."""
+
+@final
+class DirectBatch:
+    """Some *queries*, and their results. A query is a state, with the trees to run there or on its steps."""
+
+    def __len__(self) -> int: ...
+    def count_runs(self) -> dict[int, int]:
+        """Return the number of runs of each tree."""
+    def describe(self, index: int, /) -> tuple[list[int], list[int]]:
+        """Return the distinct trees of a query, and its state up to the last slot that is not 0."""
+    def select(self, index: int, /) -> DirectBatch:
+        """Return a batch with one query of this one, and its results."""
+    def repeat(self) -> DirectBatch:
+        """Return a batch with the same queries, and no results."""
+    def find_difference(self, repeated: DirectBatch, /) -> int | None:
+        """Return a tree that has results here, and others in the repeated batch."""
 
 @type_check_only
 class DirectExecutor(Protocol):
@@ -222,8 +234,14 @@ class DirectExecutor(Protocol):
         """Return how to run a tree."""
     def list_disabled(self, tree: int, offset: int, /) -> list[int]:
         """Return the trees that are disabled whenever this one fails the guard at that bytecode offset."""
-    def finish(self, tree: int, result: Any, error: BaseException | None, /) -> DirectReply:
-        """Return the reply for a run that has returned `result` or raised `error`."""
+    def take_effects(self) -> tuple[list[tuple[int, int]], list[int]]:
+        """End a step whose run `has_effects`, and return its writes and operators outside the cells."""
+    def finish_reading(self, tree: int, result: Any, /) -> int:
+        """Return the leaf of a predicate or mapping, unless it has only returned a bool."""
+    def decline(self, tree: int, error: BaseException, /) -> None:
+        """Undo a run that has raised."""
+    def count_facts(self) -> int:
+        """Return a number that grows whenever a run shows more than its results."""
 
 class NodeBase:
     """An object that equals only itself, and is hashed and ordered by its attribute `_rank`.
@@ -239,73 +257,169 @@ class NodeBase:
     def __gt__(self, other: NodeBase, /) -> bool: ...
     def __ge__(self, other: NodeBase, /) -> bool: ...
 
+class VariableBase:
+    """A descriptor that reads from a `DirectState` within `call_with_states`, and otherwise calls `get`."""
+
+    def __get__(self, owner: Any, cls: type | None = None, /) -> Any: ...
+
+def call_with_states(states: list[DirectState], function: Callable[[], _T], /) -> _T:
+    """Call a function, during which this thread reads variables from these states."""
+
 @final
 class Dispatcher:
-    """Runs trees directly on the current state of a codec."""
+    """Runs trees directly on a state."""
 
     def __new__(
         cls,
-        codec: SlotCodec,
-        state: object,
+        state: DirectState,
+        run: object,
         raised: list[BaseException],
         disabled_class: type[BaseException],
         failed_guard_class: type[int],
     ) -> Self:
-        """A run logs its writes and assignments in `state`, a `PlainState`, and exceptions in `raised`.
+        """A method that does more than use cells sets `run.has_effects`, and `run.clear` undoes that.
 
-        If it has any other effect, it sets `state.needs_finish`. A step that fails a guard raises
-        `disabled_class`, or returns the guard's bytecode offset as a `failed_guard_class`.
+        Its exceptions are logged in `raised`. A step that fails a guard raises `disabled_class`, or returns
+        the guard's bytecode offset as a `failed_guard_class`.
         """
-    def run(self, executor: DirectExecutor, trees: Iterable[int], replies: list[DirectReply], /) -> None:
-        """Append the reply of each tree.
-
-        `executor.finish` gives it, unless the run has only written variables, failed a guard without any
-        effect, or returned a bool.
-        """
+    def answer(
+        self, executor: DirectExecutor, batch: DirectBatch, uses_memo: bool, exported: bytes | None = None, /
+    ) -> dict[int, float]:
+        """Set the results of a batch, and return the seconds of each tree in a sample."""
+    def export(self, executor: DirectExecutor, batch: DirectBatch, /) -> bytes:
+        """In a forked process: run the trees of a batch, and return the replies for the parent's `answer`."""
 
 @final
-class SlotCodec:
-    """Converts between the slot values of a state and the Python objects that direct runs use."""
+class DirectState:
+    """One state of a model, whose variables are thawed on demand."""
 
     def __new__(
         cls,
         rules: Rules,
         numbers: list[int],
-        describe: Callable[[type], tuple[str, list[str]]],
+        sharing: Sharing,
         key: Callable[[Any], object],
+        represent: Callable[[Packed], Packed],
+        disabled_class: type[BaseException],
         merges_items: bool,
     ) -> Self:
-        """`numbers` is an empty list, in which the codec keeps the current state.
+        """`numbers` is an empty list, in which it keeps the current state.
 
-        `describe` gives the way to read the instances of a class, all of which must be valid values if their
-        parts are: ("identity", []), ("tuple", []), ("dict", caches), ("slots", names), or ("", []) for none.
         With `merges_items`, the equal items of all new tuples and lists are one object.
         """
+    def add_cell(self, handle: object) -> int:
+        """Add the variable or table entry that a `Cell` describes. A table follows its entries."""
+    def add_variable(self, owner: object, variable: VariableBase, cell: int) -> None: ...
     def add_slot(
         self,
-        place: object,
         values: list[Any],
-        target: tuple[dict[Any, Any], Any] | list[Any] | Callable[[Any], None],
-        is_sequence: bool,
-        intern: Callable[[Any, bool, tuple[Any, ...] | None], int],
+        intern: Callable[[Any, tuple[Any, ...] | None], int],
+        cell: int | None = None,
+        member: tuple[Any, int] | None = None,
+        /,
     ) -> None:
-        """Add the next slot. Its values are loaded into a dict's entry, a list (their `items`) or a function.
+        """Add the next slot. `member` is the element or key of a set or dict, and its position among them.
 
-        With `is_sequence`, a written value is converted to a tuple. `intern(value, is_valid, item_keys)`
-        returns the number of a value that may be new; a valid tuple comes with the `key` of each item.
+        `intern` returns the number of a value that may be new; a tuple comes with the `key` of each item.
         """
-    def skip_slot(self) -> None:
-        """Add a next slot that has no Python object."""
-    def load(self, changes: list[tuple[int, int]], /) -> None:
-        """Set each (slot, number), and load the value into the slot's `target`."""
-    def take_outcome(
-        self, written: dict[Any, Any], effects: tuple[list[tuple[int, int]], list[int]] | None = None, /
-    ) -> int | None:
-        """Return the outcome with the values `written` by place, and further writes and operators.
+    @property
+    def loads(self) -> int:
+        """Counts the moves to a state."""
+    def read_cell(self, cell: int, /) -> Any: ...
+    def assign(self, cell: int, value: Any, /) -> None: ...
+    def read_slot(self, slot: int, /) -> Any:
+        """Return the value of a slot that belongs to no cell."""
+    def note_other_read(self) -> None:
+        """Keep the result of the current call out of the memo."""
+    def choose(self, options: Sequence[_T], /) -> _T: ...
+    def switch_state(self) -> bool:
+        """Move to the other state of the step whose property is running. Return False if there is none."""
+    def discard(self) -> bool:
+        """End a run, and undo it. Return whether it has only read the variables."""
+    def take_writes(self) -> list[tuple[int, int]]:
+        """End the run of a refinement mapping on this abstract state, and return its writes."""
 
-        Load the current values into these places again, and clear `written`. If a place has no slot, return
-        None and do nothing.
+# -- the values of a model
+
+class InvalidValue(ValueError):  # noqa: N818
+    """A state cannot hold this object."""
+
+class SortedSetBase(set[Any]):
+    """A set that iterates in canonical order."""
+
+def configure_codec(
+    describe: Callable[[type], tuple[str, type, list[tuple[str, bool]], bool, list[str]]],
+    identify_leaf: Callable[[Any], object],
+    resolve_proxy: Callable[[Any], tuple[object, object]],
+    sort_members: Callable[[Any], list[Any]],
+    common_classes: list[type],
+) -> None:
+    """Supply Python's part of the codec. Only the first call has an effect."""
+
+def freeze(object: Any, /, *, keeps_sharing: bool = False) -> Any:
+    """Return an immutable object as it is, and any other as a `Packed`. Raises InvalidValue."""
+
+def encode_key(object: Any, /) -> bytes:
+    """Return bytes that identify an object by type and content, for as long as its parts are alive."""
+
+def list_containers(object: Any, /) -> list[Any]:
+    """Return the mutable parts of an object, each after its children and as often as it occurs."""
+
+@final
+class Packed:
+    """The immutable form of an object with containers."""
+
+    @property
+    def has_order(self) -> bool:
+        """Whether it has a dict, other than an OrderedDict, with several keys."""
+    def thaw(self) -> Any: ...
+    def thaw_with(self, replace: Callable[[Any], Any], /) -> Any:
+        """Return a copy in which a function has replaced each immutable part."""
+    def unordered_key(self) -> bytes:
+        """Like `encode_key`, but it ignores the order of dicts."""
+    def __eq__(self, other: object, /) -> bool: ...
+    def __hash__(self) -> int: ...
+
+@final
+class Sharing:
+    """What a search has shown about the *sites* of one model, which are positions in its variables."""
+
+    def __new__(cls) -> Self: ...
+    def count_facts(self) -> int:
+        """Return a number that grows with each new fact."""
+    def end_setup(self) -> None:
+        """Begin to look for globals among the containers that runs store."""
+    def add_tuple(self, items: list[int]) -> int:
+        """Return a new site for a tuple whose items are at these sites."""
+    def root(self, name: str) -> int: ...
+    def entry(self, parent: int, key: object) -> int: ...
+    def note_changed(self, site: int) -> None: ...
+    def may_be_shared(self, site: int) -> bool: ...
+    @property
+    def is_used(self) -> bool:
+        """Whether any container was shared."""
+    @property
+    def conflicts(self) -> list[tuple[str, str, str, str]]:
+        """The changes that Python would show elsewhere: why, two sites that cause it, and the changed site.
+
+        The reason is "shared", "global", "assigned global" or "cached". Only the first has two sites.
         """
+
+@final
+class Heap:
+    """Thaws and freezes the values of one tracked run, and reports their containers to a `Sharing`."""
+
+    def __new__(cls, sharing: Sharing, merge: Callable[[Any], Any] | None = None, /) -> Self:
+        """`merge` may replace each thawed container at a site that may be shared."""
+    def thaw(self, packed: Packed, site: int, /) -> Any: ...
+    def adopt(self, object: object, site: int, /) -> None:
+        """Note that a new container or proxy stands for the one at this site."""
+    def compare(self) -> int:
+        """Report the changed containers. Return UNCHANGED, DEFAULTS_ADDED or CHANGED."""
+    def hold(self, object: object, site: int, /) -> None:
+        """Note that the next state has a container or proxy at this site, but not what is in it."""
+    def freeze(self, object: Any, site: int, /) -> Any:
+        """Return the value that the next state has at this site. The proxies in it must have been read."""
 
 # -- explicit-state search
 

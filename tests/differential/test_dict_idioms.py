@@ -1,4 +1,4 @@
-"""Dicts in a model behave like Python's own, except that each step starts with their keys sorted.
+"""Dicts in a model behave like Python's own, also in their sharing and the order of their keys.
 
 The same generated lines run as steps of a model, in each kind of run, and on an ordinary object.
 """
@@ -121,13 +121,6 @@ def compile_step(lines):
     return namespace["step"]
 
 
-def list_containers(value):
-    if isinstance(value, dict | list | set):
-        yield value
-        for part in value.values() if isinstance(value, dict) else ():
-            yield from list_containers(part)
-
-
 def run_in_python(steps):
     """Return the state before each step and after the last, and how the run ends."""
     self = SimpleNamespace(**deepcopy(INITIAL), table={0: {}, 1: {}})
@@ -137,13 +130,6 @@ def run_in_python(steps):
             step(self)
         except Exception as error:
             return states, type(error).__name__
-        containers = list(list_containers(vars(self)))
-        if len(set(map(id, containers))) < len(containers):
-            return states, "aliased"
-        for one in containers[1:]:
-            if isinstance(one, dict) and not isinstance(one, OrderedDict):
-                for key in sorted(one):
-                    one[key] = one.pop(key)
         states.append(describe(self))
     return states, ""
 
@@ -173,7 +159,7 @@ def run_model(kind, model, length):
         else:
             result = explore(model, direct=kind, audit="none", workers=1)
     except DscheckError as error:
-        return "aliased" if "refer to the same object" in str(error) else str(error)
+        return str(error)
     if result.verdict is Verdict.HOLDS:
         return ""
     if kind == "follow" and result.finding is None:  # a step that needs a missing key does not fit

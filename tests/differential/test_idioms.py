@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 
 from differential.grammar import texts
 from dscheck import Counter, Model, ModelError, action, counter, each, explore, var
+from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.rules.direct.policy import Direct
-from dscheck.checker.rules.instances import Occurrence
 from dscheck.checker.rules.system import System
 
 Digit = NewType("Digit", int)
@@ -138,26 +138,15 @@ def method(lines: list[str], name: str) -> Any:
     return namespace[name]
 
 
-def is_shared(self: Any) -> bool:
-    """Return whether two variables alias one object."""
-    tables = (self.t, self.u, self.c, self.h, self.g, self.f)
-    parts = (part for table in (self.h, self.g, self.f) for part in table.values())
-    objects = (self.a, self.b, self.open, self.q, self.r, self.v, self.w, *tables, *parts)
-    return len(set(map(id, objects))) < len(objects)
-
-
-def attempt(system: System, tree: int, state: list[int]) -> tuple[list[int], Occurrence] | str:
-    """Return the result of a step, or the message of its ModelError."""
-    try:
-        return system.apply_step(tree, state, ())
-    except ModelError as refused:
-        return str(refused)
-
-
 @given(st.lists(METHODS, min_size=1, max_size=3))
 def test_methods_match_python_semantics(program: list[list[str]]) -> None:
     steps = [method(lines, f"step{number}") for number, lines in enumerate(program)]
-    system = System(type("Generated", (Variables,), {step.__name__: action(step) for step in steps})())
+    model = type("Generated", (Variables,), {step.__name__: action(step) for step in steps})()
+    call_precisely(lambda precise: compare_steps(System(precise), steps), model)
+
+
+def compare_steps(system: System, steps: list[Any]) -> None:
+    """Take the steps in order, in the model and on an ordinary object, and compare the variables."""
     state, self = system.initial[0], plain()
     for tree, step in enumerate(steps):
         error = None
@@ -165,12 +154,7 @@ def test_methods_match_python_semantics(program: list[list[str]]) -> None:
             step(self)
         except Exception as raised:
             error = raised
-        outcome = attempt(system, tree, state)
-        if isinstance(outcome, str):
-            assert is_shared(self)
-            return
-        assert error or not is_shared(self)
-        state, occurrence = outcome
+        state, occurrence = system.apply_step(tree, state, ())
         assert type(occurrence.exception) is type(error)
         if error:
             return

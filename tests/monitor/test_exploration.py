@@ -371,9 +371,9 @@ def test_rejects_misuse_of_operations() -> None:
 
     class Mutable(Careless):
         def operate(self, c: Client) -> None:
-            invoke(c, "write", [1])  # type: ignore[arg-type]
+            invoke(c, "write", bytearray())  # type: ignore[arg-type]
 
-    assert "a list" in error_of(Mutable)
+    assert "a bytearray" in error_of(Mutable)
 
     class NoNode(Careless):
         def operate(self, c: Client) -> None:

@@ -9,6 +9,7 @@ from typing import Any
 from dscheck import Message, Model
 from dscheck.checker.notation.network import MessageFilter
 from dscheck.checker.notation.operations import Event
+from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
 from dscheck.checker.notation.values import format_value, order
 
@@ -86,3 +87,16 @@ class PlainRun(Run):
 def run(model: Model, **options: Any) -> AbstractContextManager[PlainRun]:
     """Return a context in which the model's variables can be used; `after` continues an earlier run."""
     return running(PlainRun(model, **options))  # type: ignore[return-value]
+
+
+def run_steps(model: Model, *steps: Callable[[Any], object]) -> object:
+    """Call each step with the model in its own run, as precisely as they need; return the last result."""
+
+    def run_all(instance: Model) -> object:
+        last = result = None
+        for step in steps:
+            with run(instance, after=last) as last:
+                result = step(instance)
+        return result
+
+    return call_precisely(run_all, model)

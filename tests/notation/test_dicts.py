@@ -8,6 +8,7 @@ import pickle
 from collections import Counter, OrderedDict, defaultdict, deque
 from copy import deepcopy
 from dataclasses import dataclass
+from types import SimpleNamespace
 from typing import Literal, NamedTuple
 
 import pytest
@@ -36,7 +37,7 @@ from dscheck import (
     view,
     volatile,
 )
-from dscheck.checker.notation.frozen import freeze, thaw
+from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.values import key
 from dscheck.checker.search.reduction import symmetry
 from dscheck.checker.traces.itf import render_itf
@@ -208,7 +209,7 @@ def test_a_view_of_an_ordered_dict_keeps_its_order():
 # -- the order of the keys
 
 
-def explore_step(step, declared=None, **options):
+def explore_step(step, declared=None, depth=2, **options):
     """Search a model whose one step is the function `step`."""
 
     class Generated(Model):
@@ -216,51 +217,75 @@ def explore_step(step, declared=None, **options):
         e: dict = var({})
         x: object = var(None)
         log: list = var([])
+        count: int = var(0)
 
         @action
         def go(self):
             step(self)
 
-    return explore(Generated(), depth=2, **options)
-
-
-@pytest.mark.parametrize(
-    ("declared", "read", "depends"),
-    [
-        (None, lambda d: next(iter(d)), True),
-        (None, lambda d: tuple(d.values()), True),
-        ({0: {1: 1, 2: 2}}, lambda d: dict(d[0]).popitem(), True),
-        ({1: 1, 2: 2, 3: 3}, lambda d: next(iter(d)) == 2, True),
-        ({0: (Box({"a": 1, "b": 2}),)}, lambda d: next(iter(d[0][0].labels)), True),
-        ({0: (OrderedDict(b=1, a=2),)}, lambda d: next(iter(d[0][0])), False),
-        (OrderedDict({1: 1, 2: 2}), lambda d: next(iter(d)), False),
-        (None, lambda d: choose(list(d)), False),
-        (None, lambda d: (sum(d.values()), min(d), dict(d)), False),
-    ],
-)
-def test_warns_of_a_step_that_depends_on_the_order(declared, read, depends):
-    result = explore_step(lambda self: setattr(self, "x", read(self.d)), declared)
-    assert (
-        any(text.startswith("go depends on the order of the keys in ") for text in result.mistakes) is depends
-    )
+    return explore(Generated(), depth=depth, **options)
 
 
 @pytest.mark.parametrize("direct", ["off", "on"])
-def test_samples_each_place_that_reads_the_keys_and_states_the_assumption(direct):
+@pytest.mark.parametrize(
+    ("stored", "read"),
+    [
+        ({2: 2, 1: 1}, lambda d: next(iter(d))),
+        ({2: 2, 1: 1}, lambda d: tuple(d.values())),
+        ({0: {2: 2, 1: 1}}, lambda d: dict(d[0]).popitem()),
+        ({2: 2, 1: 1, 3: 3}, lambda d: next(iter(d)) == 2),
+        ({0: (Box({"b": 1, "a": 2}),)}, lambda d: next(iter(d[0][0].labels))),
+        ({0: (OrderedDict(b=1, a=2),)}, lambda d: next(iter(d[0][0]))),
+    ],
+)
+def test_a_later_step_finds_the_keys_in_their_order_of_insertion(stored, read, direct):
+    def step(self):
+        if self.e:
+            self.x = read(self.e)
+        else:
+            self.e = deepcopy(stored)
+
+    result = explore_step(step, direct=direct, coverage=True)
+    assert set(result.coverage.values["x"]) == {"None", repr(read(stored))}
+
+
+@pytest.mark.parametrize(
+    ("read", "depends"),
+    [
+        (lambda d: next(iter(d)), True),
+        (lambda d: choose(list(d)), False),
+        (lambda d: (sum(map(len, d.values())), min(d), dict(d)), False),
+    ],
+)
+def test_the_order_is_part_of_the_state_only_if_a_step_depends_on_it(read, depends):
+    class Reads(Orders):
+        @action
+        def look(self):
+            require(self.status and read(self.status) == 0)
+
+    assert explore(Reads(orders=2)).states == (1 + 2 * 2 + 2 * 2**2 if depends else 3**2)
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_finds_a_dependence_on_the_order_in_one_late_state(direct):
     class Late(Model):
-        d: dict[int, int] = var({1: 0, 2: 0}, fixed_keys=False)
+        d: dict[int, int] = var({})
         time: int = var(0)
 
         @action
         def tick(self):
             require(self.time < 70)
+            self.d.update({2: 0, 1: 0})
             self.time += 1 + sum(self.d.values())
             if self.time == 57:
                 self.d[3] = next(iter(self.d))
 
+        @always
+        def takes_the_oldest(self):
+            return self.d.get(3, 2) == 2
+
     result = explore(Late(), direct=direct)
-    assert result.mistakes[0].startswith("tick depends on the order")
-    assert "the keys of d are in sorted order" in result.account.assumptions
+    assert (result.verdict, result.account.assumptions) == (Verdict.HOLDS, ())
 
 
 def test_a_defaultdict_can_be_assigned_one_with_the_same_lambda():
@@ -298,15 +323,16 @@ def test_a_proof_shows_no_second_step_if_an_invariant_raises():
     assert [line for line in lines if line.endswith("  repeat()")] == ["  1  repeat()"]
 
 
-def test_a_counterexample_that_depends_on_the_order_has_the_warning():
+@pytest.mark.parametrize(("oldest", "first"), [(max, 0), (min, 1)])
+def test_a_counterexample_has_the_keys_in_their_order_of_insertion(oldest, first):
     class First(Orders):
         @always
-        def oldest_is_last(self):
-            return len(self.status) < 2 or next(iter(self.status)) == max(self.status)
+        def is_oldest(self):
+            return len(self.status) < 2 or next(iter(self.status)) == oldest(self.status)
 
-    result = explore(First())
+    result = explore(First(orders=2))
     assert result.verdict is Verdict.VIOLATED
-    assert "oldest_is_last depends on the order" in str(result)
+    assert f"self.status = {{{first}: 'placed', {1 - first}: 'placed'}}" in str(result)
 
 
 # -- dicts in values
@@ -325,27 +351,21 @@ class Cart(NamedTuple):
         OrderedDict(b=1, a=2),
     ],
 )
-def test_a_frozen_dict_reads_like_the_original(original):
-    frozen = freeze(original, "x")
-    assert frozen == original == thaw(frozen) == deepcopy(frozen) == frozen.copy() == frozen | {}
-    assert type(thaw(frozen)) is type(frozen.copy()) is type(frozen | original) is type(original)
-    assert key(pickle.loads(pickle.dumps(frozen))) == key(frozen)
-    assert {frozen: 1}[freeze(original, "x")] == 1
+def test_a_packed_dict_thaws_to_a_copy_of_the_original(original):
+    packed = pack(original, "x")
+    thawed = packed.thaw()
+    assert (thawed, type(thawed), list(thawed)) == (original, type(original), list(original))
+    thawed.clear()
+    assert packed.thaw() == original
+    assert key(pickle.loads(pickle.dumps(packed))) == key(packed)
+    assert {packed: 1}[pack(original, "x")] == 1
 
 
-def test_a_frozen_list_reads_like_a_list_and_stays_as_it_is():
-    frozen, other = freeze([2, 3], "x"), [0]
-    alias = other
-    other += frozen
-    assert [1] + frozen + frozen[1:] == [1, 2, 3, 3] > [1] < frozen  # noqa: RUF005
-    assert alias == [0, 2, 3]
-    with pytest.raises(TypeError):
-        heapq.heappush(frozen, 1)
-
-
-def test_frozen_dicts_differ_by_types_but_not_by_order():
+def test_packed_dicts_differ_by_types_and_by_order():
     dicts = [{1: 1, 2: 2}, {2: 2, 1: 1}, {1: True, 2: 2}, Counter({1: 1, 2: 2}), {1: [1]}, {1: (1,)}]
-    assert len({key(freeze(one, "x")) for one in dicts}) == len(dicts) - 1
+    packed = [pack(one, "x") for one in dicts]
+    assert len(set(map(key, packed))) == len(dicts)
+    assert len({one.unordered_key() for one in packed}) == len(dicts) - 1
 
 
 @pytest.mark.parametrize("direct", ["off", "on"])
@@ -376,6 +396,61 @@ def read_missing_key_in_value(self):
     self.x[0]["key"]
 
 
+def dump_as_json(self):
+    self.x = json.dumps(self.d)
+
+
+def share_between_variables(self):
+    self.d[len(self.d) + 1] = 0
+    self.x, self.e = len(self.e), self.d
+
+
+def share_between_entries(self):
+    self.e.setdefault("b", self.e.setdefault("a", [])).append(1)
+    self.x = len(self.e["a"])
+
+
+def share_with_an_entry(self):
+    self.log.append(1)
+    self.x = len(self.e.setdefault("a", self.log))
+
+
+def share_with_a_plain_variable(self):
+    self.x = self.x or self.d
+    self.d[len(self.d) + 1] = 0
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize(
+    "step",
+    [
+        change_after_storing,
+        change_in_record,
+        read_missing_key_in_value,
+        dump_as_json,
+        share_between_variables,
+        share_between_entries,
+        share_with_an_entry,
+        share_with_a_plain_variable,
+    ],
+)
+def test_changes_in_place_and_sharing_mean_what_they_do_in_python(step, direct):
+    def describe(self):
+        return repr([self.d, self.e, self.x, self.log])
+
+    def step_and_compare(self):
+        assert describe(self) == expected[self.count]
+        step(self)
+        self.count += 1
+
+    plain, expected = SimpleNamespace(d={1: 1, 2: 2}, e={}, x=None, log=[]), []
+    for _ in range(3):
+        expected.append(describe(plain))
+        step(plain)
+    result = explore_step(step_and_compare, depth=3, direct=direct)
+    assert (result.finding, result.states) == (None, 4)
+
+
 def contain_itself(self):
     self.d[1] = inner = []
     inner.append(inner)
@@ -384,18 +459,7 @@ def contain_itself(self):
 @pytest.mark.parametrize(
     ("step", "message"),
     [
-        (change_after_storing, r"log: a dict in \{\} changes after it is stored"),
-        (change_in_record, r"\[\] is read-only, because it is part of a value"),
-        (read_missing_key_in_value, r"\{\} is read-only"),
-        (lambda self: json.dumps(self.d), r"json needs built-in containers"),
-        (contain_itself, r"d\[1\]: a container contains itself"),
-        (
-            lambda self: setattr(self, "e", self.d),
-            r"at the end of go\(\): Generated.e and Generated.d refer to the same object",
-        ),
-        (lambda self: self.e.update(a=(shared := []), b=shared), r"e\['b'\] and e\['a'\] refer to the same"),
-        (lambda self: self.e.update(a=self.log), r"e\['a'\] and Generated.log refer to the same object"),
-        (lambda self: setattr(self, "x", self.d), r"is a dict variable, .*; write dict\(...\) around it"),
+        (contain_itself, r"d\[1\]: a value contains itself"),
         (
             lambda self: setattr(self, "e", Counter()),
             r"e is declared as a dict, .*; write dict\(...\) around it",

@@ -181,12 +181,17 @@ def test_parameters_range_over_ranges_and_subsets():
 
 
 def test_errors_suggest_a_fix():
-    with pytest.raises(ModelError, match=r"declare a table.*range\(2\)"):
-        var([[0, 0], [0, 0]])
     with pytest.raises(ModelError, match="write @always_eventually alone"):
         always(eventually(lambda self: True))
     with pytest.raises(ModelError, match="write @eventually_always alone"):
         eventually(always(lambda self: True))
-    for use in (heapq.heappop, heapq.heapify, lambda log: heapq.heappush(log, 1)):
-        with pytest.raises(ModelError, match=r"heap = list\("):
-            in_setup(lambda b, use=use: use(b.log))
+
+
+def test_setup_can_use_a_list_variable_as_a_heap():
+    def use_as_heap(box):
+        box.log.clear()
+        for item in (3, 1, 2):
+            heapq.heappush(box.log, item)
+        return heapq.heappop(box.log), list(box.log)
+
+    assert in_setup(use_as_heap) == (1, [2, 3])

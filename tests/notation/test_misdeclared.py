@@ -495,7 +495,7 @@ def setup(steps: Callable[[Any], object]) -> type[Model]:
         (
             lambda self: self.domain(Ballot, [[1]]),
             "domain(Ballot, ...): [1] is a list, which can change in place without the checker noticing; "
-            "write tuple(...), or declare a list, `x: list[T] = var([])`",
+            "write tuple(...)",
         ),
         (
             lambda self: self.remove("s1"),

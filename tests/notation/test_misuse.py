@@ -127,30 +127,20 @@ def raises_exactly(message: str) -> Iterator[None]:
 
 DICT = "declare a dict whose keys come and go, var({}) or var({...}, fixed_keys=False)"
 MUTABLE = "which can change in place without the checker noticing"
-A_LIST = f"a list, {MUTABLE}; write tuple(...), or declare a list, `x: list[T] = var([])`"
+A_LIST = f"a list, {MUTABLE}; write tuple(...)"
+A_BYTEARRAY = f"bytearray(b'') is a bytearray, {MUTABLE}; write bytes(...)"
 
 
 @pytest.mark.parametrize(
-    ("misuse", "message"),
+    ("misuse", "place"),
     [
-        (
-            lambda: setattr(S1, "log", [1]),
-            f"s1.log: [1] is {A_LIST}",
-        ),
-        (
-            lambda: setattr(S1, "log", ({1},)),
-            f"s1.log: {{1}} is a set, {MUTABLE}; "
-            "write frozenset(...), or declare a set, `x: set[T] = var(set())`",
-        ),
-        (
-            lambda: S1.next.__setitem__(S2, ANYTHING.votes),
-            "s1.next[s2]: {} is a set variable, whose members differ from state to state; "
-            "write frozenset(...) around it",
-        ),
+        (lambda: setattr(S1, "log", bytearray()), "s1.log"),
+        (lambda: setattr(S1, "log", ([bytearray()],)), "s1.log"),
+        (lambda: S1.next.__setitem__(S2, {1: bytearray()}), "s1.next[s2]"),
     ],
 )
-def test_rejects_mutable_values(misuse: Callable[[], None], message: str) -> None:
-    with run(MODEL), raises_exactly(message):
+def test_rejects_what_is_not_plain_data(misuse: Callable[[], None], place: str) -> None:
+    with run(MODEL), raises_exactly(f"{place}: {A_BYTEARRAY}"):
         misuse()
 
 
@@ -227,8 +217,8 @@ STRANGER = Other().stranger
             "z1 belongs to another model, so it has no state; use one of self.all(Stranger)",
         ),
         (
-            lambda: ANYTHING.send(S2, Vote(term=[1])),  # type: ignore[arg-type]
-            f"s1.send(...): [1] is {A_LIST}",
+            lambda: ANYTHING.send(S2, Vote(term=[bytearray()])),  # type: ignore[arg-type]
+            f"s1.send(...): {A_BYTEARRAY}",
         ),
     ],
 )
@@ -319,7 +309,7 @@ OUTSIDE = (
         (lambda: S1 in S1.votes, "s1.votes"),
         (lambda: S1.votes.add(S1), "s1.votes"),
         (lambda: S1.next[S1], "s1.next[s1]"),
-        (lambda: S1.next.update({S1: 1}), "s1.next[s1]"),
+        (lambda: S1.next.update({S1: 1}), "s1.next"),
         (lambda: S1.acks.add(1), "s1.acks"),
         (lambda: S1.acks.value, "s1.acks"),
         (lambda: S1.acks > 1, "s1.acks"),

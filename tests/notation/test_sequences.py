@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dscheck import Model, ModelError, Node, action, var, volatile
-from notation.plain_run import run
+from notation.plain_run import run, run_steps
 
 
 class Server(Node):
@@ -109,9 +109,26 @@ def test_rejects_changing_a_deque_during_iteration() -> None:
         assert S1.log == [1], "a list iterator skips the next item"
 
 
-def test_rejects_two_variables_aliasing_one_list() -> None:
-    with pytest.raises(ModelError, match=r"s2\.log and s1\.log refer to the same object"), run(MODEL):
-        S2.log = S1.log
+def test_two_variables_can_share_one_list() -> None:
+    def share(model: Protocol) -> None:
+        model.servers[1].log = model.servers[0].log
+
+    def append(model: Protocol) -> None:
+        model.servers[0].log.append(7)
+
+    assert run_steps(Protocol(), share, append, lambda model: list(model.servers[1].log)) == [3, 1, 7]
+
+
+def test_items_can_be_containers() -> None:
+    def store(model: Any) -> None:
+        model.servers[0].log = [{"done": False}, [1]]
+
+    def change(model: Any) -> None:
+        model.servers[0].log[0]["done"] = True
+        model.servers[0].log[1].append({2})
+
+    log = run_steps(Protocol(), store, change, lambda model: list(model.servers[0].log))
+    assert log == [{"done": True}, [1, {2}]]
 
 
 def test_assigned_list_is_aliased_until_the_run_ends() -> None:
@@ -153,16 +170,13 @@ def test_printing_outside_of_a_run_observes_nothing() -> None:
 @pytest.mark.parametrize(
     ("misuse", "message"),
     [
-        (lambda: S1.log.append([1]), r"s1\.log: \[1\] is a list, which can change in place"),
+        (lambda: S1.log.append(bytearray()), r"s1\.log: .* is a bytearray, which can change in place"),  # type: ignore[arg-type]
         (lambda: setattr(S1, "log", (1,)), r"s1\.log: \(1,\) is not a list; write list\(...\)"),
         (lambda: setattr(S1, "log", deque()), "is not a list; write"),
         (lambda: setattr(S1, "queue", [1]), "is not a deque; write"),
-        (lambda: setattr(S1, "log", [{1}]), r"s1\.log: .* is a set, which can change in place"),
-        (lambda: S1.queue.append(S1.log), r"is a list variable, .* write tuple\(...\) around it"),  # type: ignore[arg-type]
-        (lambda: S1.log.append(S1.queue), r"is a deque variable, .* write tuple\(...\) around it"),  # type: ignore[arg-type]
-        (lambda: var(deque([1], maxlen=2)), "maxlen"),
+        (lambda: setattr(S1, "log", [bytearray()]), r"s1\.log: .* is a bytearray, which can change in place"),
         (lambda: setattr(S1, "queue", deque([1], 2)), "maxlen"),
-        (lambda: var([[1]]), "is a list, which can change in place"),
+        (lambda: var([bytearray()]), "is a bytearray, which can change in place"),
     ],
 )
 def test_rejects_invalid_items_and_assignments(misuse: Callable[[], object], message: str) -> None:

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dscheck import Message, Model, ModelError, Node, action, receive, var, volatile
-from notation.plain_run import PlainRun, run
+from notation.plain_run import PlainRun, run, run_steps
 
 
 class Server(Node):
@@ -143,9 +143,14 @@ def test_rejects_changing_a_set_during_iteration() -> None:
         assert not S1.seen
 
 
-def test_rejects_two_variables_aliasing_one_set() -> None:
-    with pytest.raises(ModelError, match=r"s2\.votes and s1\.votes refer to the same object"), run(MODEL):
-        S2.votes = S1.votes
+def test_two_variables_can_share_one_set() -> None:
+    def share(model: Protocol) -> None:
+        model.servers[1].seen = model.servers[0].seen
+
+    def add(model: Protocol) -> None:
+        model.servers[0].seen.add(7)
+
+    assert run_steps(Protocol(), share, add, lambda model: set(model.servers[1].seen)) == {1, 2, 7}
 
 
 def test_assigned_set_is_restored_after_the_run() -> None:

@@ -10,7 +10,7 @@ from typing import Any, Literal, NewType
 import pytest
 
 from dscheck import Counter, Model, ModelError, Node, action, counter, each, var, volatile
-from notation.plain_run import run
+from notation.plain_run import run, run_steps
 
 Slot = NewType("Slot", int)
 
@@ -185,10 +185,14 @@ def test_entries_can_be_lists() -> None:
         assert SHELF.notes == {RED: [7, 8], BLUE: [1, 2]}
 
 
-def test_rejects_two_entries_aliasing_one_list() -> None:
-    message = r"shelf1\.notes\[Colour.RED\] and shelf1\.notes\[Colour.BLUE\] refer to the same object"
-    with pytest.raises(ModelError, match=message), run(STORE):
-        SHELF.notes[RED] = SHELF.notes[BLUE]
+def test_two_entries_can_share_one_list() -> None:
+    def share(store: Store) -> None:
+        store.shelf.notes[RED] = store.shelf.notes[BLUE]
+
+    def append(store: Store) -> None:
+        store.shelf.notes[BLUE].append(7)
+
+    assert run_steps(Store(), share, append, lambda store: store.shelf.notes[RED][-1]) == 7
 
 
 def test_entries_can_be_sets() -> None:
@@ -230,7 +234,7 @@ def test_dict_literal_gives_the_keys() -> None:
     with run(model) as before:
         assert model.holds == {"a": set(), "b": {"x"}}
         assert list(model.holds) == ["b", "a"]
-        assert list(model.sizes.items()) == [(False, 0), (True, 1)]
+        assert list(model.sizes.items()) == [(True, 1), (False, 0)]
         model.holds["a"].add("y")
         model.counts["a"] += 1
         assert model.counts["a"] == 4
@@ -293,17 +297,20 @@ def test_shallow_and_deep_copies_match_dict() -> None:
 def test_errors_on_set_entries_suggest_a_fix() -> None:
     with pytest.raises(ModelError, match=r"as in tags\[<Colour.RED: 'red'>\]\.clear\(\)"), run(STORE):
         del SHELF.tags[RED]
-    with pytest.raises(ModelError, match=r"write set\.union\(\*map\(set, \.\.\.\)\)"), run(STORE):
-        set.union(*SHELF.tags.values())
-    with run(STORE):
-        assert set.union(*map(set, SHELF.tags.values())) == {"new", "blue"}
 
 
-def test_rejects_an_assigned_dict_that_aliases_one_set() -> None:
-    message = r"shelf1\.tags\[Colour.BLUE\] and shelf1\.tags\[Colour.RED\] refer to the same object"
-    shared = {"one"}
-    with pytest.raises(ModelError, match=message), run(STORE):
-        SHELF.tags = dict.fromkeys(Colour, shared)
+def test_the_methods_of_set_accept_set_entries() -> None:
+    assert run_steps(Store(), lambda store: set.union(*store.shelf.tags.values())) == {"new", "blue"}
+
+
+def test_the_entries_of_an_assigned_dict_can_share_one_set() -> None:
+    def share(store: Store) -> None:
+        store.shelf.tags = dict.fromkeys(Colour, {"one"})  # noqa: RUF024
+
+    def add(store: Store) -> None:
+        store.shelf.tags[RED].add("two")
+
+    assert run_steps(Store(), share, add, lambda store: set(store.shelf.tags[BLUE])) == {"one", "two"}
 
 
 def test_assigned_entries_are_validated() -> None:

@@ -218,26 +218,25 @@ class Unhashable:
 @pytest.mark.parametrize(
     ("value", "advice"),
     [
-        ([1], f"[1] is a list, {MUTABLE}; write tuple(...), or declare a list, `x: list[T] = var([])`"),
+        ([1], f"[1] is a list, {MUTABLE}; write tuple(...)"),
         (
             {1: 2},
             f"{{1: 2}} is a dict, {MUTABLE}; write tuple(d.items())",
         ),
         (
             {1},
-            f"{{1}} is a set, {MUTABLE}; write frozenset(...), or declare a set, `x: set[T] = var(set())`",
+            f"{{1}} is a set, {MUTABLE}; write frozenset(...)",
         ),
         (
             {1: 2}.keys(),
-            f"dict_keys([1]) is a dict_keys, {MUTABLE}; "
-            "write frozenset(...), or declare a set, `x: set[T] = var(set())`",
+            f"dict_keys([1]) is a dict_keys, {MUTABLE}; write frozenset(...)",
         ),
         (bytearray(b"x"), f"bytearray(b'x') is a bytearray, {MUTABLE}; write bytes(...)"),
         (Loose(), f"Loose(part=0) is a Loose, {MUTABLE}; write @dataclass(frozen=True) above `class Loose`"),
         (
             Plain(),
             "plain is a Plain, which is compared by identity, so no two states would be equal; "
-            "write a NamedTuple, a frozen dataclass or an enum",
+            "write a dataclass, a NamedTuple or an enum",
         ),
         (
             Unhashable(),
@@ -294,14 +293,14 @@ class Handles(Model):
 def test_handles_are_not_values(name: str, advice: str) -> None:
     model = Handles()
     with run(model), pytest.raises(ModelError) as caught:
-        model.s.value = (getattr(model.s, name),)
+        check_value((getattr(model.s, name),), "a key")
     assert str(caught.value).endswith(advice)
 
 
 @pytest.mark.parametrize(
     ("initial", "advice"),
     [
-        (each(([1],)), "[1] is a list"),
+        (each(([bytearray()],)), "is a bytearray"),
         (
             (counter(0),),
             "is a counter, which cannot be part of a value; declare it as `x: Counter = var(counter(0))`",

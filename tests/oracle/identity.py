@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import copyreg
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Hashable
 from dataclasses import fields
 from enum import Enum
 from types import BuiltinFunctionType, EllipsisType, FunctionType, NotImplementedType
 from typing import Any
 
-from dscheck.checker.notation.frozen import Frozen, FrozenMapping
+from dscheck._engine import Packed
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.sequences import Items
 
 PLAIN = (type(None), bool, int, str, bytes)
 NAMES = (Node, Enum, type, FunctionType, EllipsisType, NotImplementedType)
@@ -28,17 +28,18 @@ def identity(value: Any) -> Hashable:
         return cls, repr(value)
     if cls in (tuple, list, Items):
         return cls, tuple(map(identity, value))
+    if cls is Packed:
+        return identity(value.thaw())
     if cls is frozenset:
         return cls, frozenset(map(identity, value))
+    if isinstance(value, set):
+        return set, frozenset(map(identity, value))
+    if cls is deque:
+        return cls, value.maxlen, identity(list(value))
     if isinstance(value, OrderedDict):
         return cls, identity(list(value.items()))
-    if isinstance(value, FrozenMapping):
-        return cls, identity(getattr(value, "default_factory", None)), identity(frozenset(value.items()))
-    if isinstance(value, Frozen):
-        content = frozenset(value) if isinstance(value, set) else list(value)
-        return cls, getattr(value, "maxlen", None), identity(content)
-    if cls is dict:
-        return cls, frozenset((name, identity(part)) for name, part in value.items())
+    if isinstance(value, dict):
+        return cls, identity(getattr(value, "default_factory", None)), frozenset(map(identity, value.items()))
     if cls is BuiltinFunctionType:
         return cls, value.__qualname__
     if isinstance(value, NAMES):

@@ -214,7 +214,7 @@ def test_misuse_of_the_notation_in_an_unreachable_state_is_a_cti() -> None:
         @action
         def store(self) -> None:
             require(self.a < self.b)
-            self.c = []  # type: ignore[assignment]
+            self.c = bytearray()  # type: ignore[assignment]
 
     cti = expect_cti(prove(Misuses()))
     assert cti.finding.failure is not None

@@ -126,9 +126,9 @@ def test_misuse_raises_instead_of_giving_a_finding() -> None:
     class Misused(Lights):
         @action
         def misuse(self, light: Light) -> None:
-            light.switched = [1]  # type: ignore[assignment]
+            light.switched = bytearray()  # type: ignore[assignment]
 
-    with pytest.raises(ModelError, match="tuple"):
+    with pytest.raises(ModelError, match="write bytes"):
         run_search(Misused())
 
 

@@ -8,11 +8,12 @@ import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import cache
 from itertools import count
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -46,7 +47,6 @@ from dscheck.checker.rules.direct import policy
 from dscheck.checker.rules.direct.returned_guards import FailedGuard, return_from_guards
 from dscheck.checker.search.reduction import symmetry
 from dscheck.common.cluster import Cluster
-from notation.test_plain_state import list_similar_values
 from search.test_checkpoint import search_with_checkpoint, truncate_journal
 from search.test_disk import search_in_memory, search_on_disk
 
@@ -116,7 +116,8 @@ class CheckedPool(Pool):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("small_allowance")
-def test_only_methods_with_many_footprints_run_directly() -> None:
+def test_only_methods_with_many_footprints_run_directly(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(policy, "_FEW_FOOTPRINTS", 0)  # in so small a model, every method has few
     automatic, tracked = explore(Pool()), explore(Pool(), direct="off")
     assert (list_direct(automatic), list_direct(tracked)) == ({"accept", "within_limit"}, set())
     assert (automatic.levels, automatic.actions) == (tracked.levels, tracked.actions)
@@ -178,6 +179,27 @@ def test_symmetry_needs_footprints(monkeypatch: pytest.MonkeyPatch) -> None:
     assert automatic.symmetry is not None
     assert automatic.symmetry.refused == ("it needs footprints, which do not pay for accept, within_limit",)
     assert (required.states, list_direct(required)) == (automatic.states, set())
+
+
+class Point(NamedTuple):
+    x: object
+
+
+@dataclass(frozen=True)
+class Box:
+    x: object
+
+
+class Ping(Message):
+    number: object
+
+
+def list_similar_values() -> list[object]:
+    """Return new objects, many of which are equal in Python."""
+    atoms = [1, True, 1.0, 0.0, -0.0, float("nan"), 10**30, "1", b"1", None]
+    wrappers: list[Callable[[Any], object]] = [lambda x: (x,), Point, Box, lambda x: frozenset([x, 5])]
+    once = [wrap(atom) for wrap in [*wrappers, lambda x: Ping(number=x)] for atom in atoms]
+    return [*atoms, *once, *(wrap(value) for wrap in wrappers for value in once[::10] + once[1::10])]
 
 
 @pytest.mark.slow
@@ -386,9 +408,21 @@ def test_footprints_that_cover_little_are_learned_more_slowly(monkeypatch: pytes
 
     monkeypatch.setattr(policy, "_FIRST_ALLOWANCE", 100)
     monkeypatch.setattr(policy, "_MAX_HEAD_START", 0)
+    monkeypatch.setattr(policy, "_FEW_FOOTPRINTS", 0)
     slowed = count_tracked_runs()
     monkeypatch.setattr(policy, "_SLOWDOWN", 1)
     assert slowed < count_tracked_runs()
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("small_allowance")
+def test_a_method_with_few_footprints_returns_to_tracked_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    def count_direct_runs() -> int:
+        return sum(cost.direct_runs for cost in explore(Pool()).profile)
+
+    with_return = count_direct_runs()
+    monkeypatch.setattr(policy, "_FEW_FOOTPRINTS", 0)
+    assert with_return < count_direct_runs()
 
 
 class Note(Message):
@@ -452,14 +486,11 @@ def grow_while_iterating(model: Late) -> None:
 
 
 ERRORS: dict[str, Callable[[Any], object]] = {
-    "can change in place": lambda self: setattr(self, "value", (1, [])),
-    "is a set, which can change": lambda self: self.items.append(set()),
+    "can change in place": lambda self: setattr(self, "value", (1, bytearray())),
+    "is a bytearray": lambda self: self.items.append(bytearray()),
     "compared by identity": lambda self: self.members.add(object()),
-    "has another type": lambda self: self.members.add(True),
-    "a list variable": lambda self: setattr(self, "value", self.items),
-    "refer to the same object": lambda self: setattr(self, "items", self.others),
+    "has another type": lambda self: setattr(self, "members", {True}),
     "is not a variable": lambda self: setattr(self, "stpes", 1),
-    "heapq needs a built-in list": lambda self: heapq.heappush(self.items, 1),
     "has no entry for 'a'": lambda self: setattr(self, "table", {"b": 1}),
     "there is no such entry": swallow_error,
     "modified during iteration": grow_while_iterating,
@@ -473,6 +504,21 @@ ERRORS: dict[str, Callable[[Any], object]] = {
 def test_errors_of_a_step_are_reported(message: str) -> None:
     with pytest.raises(ModelError, match=message):
         explore(type("Wrong", (Late,), {"misbehave": ERRORS[message]})(), direct="on")
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        lambda self: setattr(self, "value", (1, [])),
+        lambda self: self.items.append(set()),
+        lambda self: setattr(self, "value", self.items),
+        lambda self: setattr(self, "items", self.others),
+        lambda self: heapq.heappush(self.items, 1),
+    ],
+)
+def test_a_step_may_store_and_share_containers(step: Callable[[Any], object]) -> None:
+    result = explore(type("Right", (Late,), {"misbehave": step})(), direct="on")
+    assert (result.finding, result.states) == (None, 4)
 
 
 @pytest.mark.parametrize(

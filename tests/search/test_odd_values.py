@@ -96,7 +96,7 @@ class Invoked(Once):
     ],
 )
 def test_deeply_nested_values_are_refused(model: type[Model], where: str) -> None:
-    with pytest.raises(ModelError, match="nested more than 100 levels deep; write one tuple") as caught:
+    with pytest.raises(ModelError, match="nested more than 100 levels deep; write one ") as caught:
         explore(model())
     assert str(caught.value).startswith(where)
 

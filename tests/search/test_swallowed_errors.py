@@ -29,7 +29,7 @@ class Careless(Model):
 
 class BreaksARule(Careless):
     def work(self) -> None:
-        self.was = [1]
+        self.was = bytearray(1)
 
 
 class Refuses(Careless):
@@ -43,7 +43,7 @@ class Fails(Careless):
 
 
 def test_a_swallowed_model_error_is_raised() -> None:
-    with pytest.raises(ModelError, match="a list, which can change in place"):
+    with pytest.raises(ModelError, match="a bytearray, which can change in place"):
         explore(BreaksARule())
 
 

@@ -14,7 +14,6 @@ from dscheck import DscheckError, Model, Node, action, choose, require, testing,
 from dscheck.models.services.lease_lock import LeaseLock
 from dscheck.testing import conforms, runs
 from dscheck.testing.model_runs import Run
-from dscheck.testing.summaries import collect_summaries
 
 
 class Client(Node):
@@ -314,7 +313,11 @@ class SmallestFirst:
 
 
 @pytest.mark.slow
-def test_a_model_that_depends_on_the_order_of_a_dict_neither_accuses_nor_passes_silently():
+def test_a_model_takes_the_keys_of_a_dict_in_their_order_of_insertion():
+    class OldestFirst(SmallestFirst):
+        def start(self):
+            del self.jobs[next(iter(self.jobs))]
+
     class LargestFirst(SmallestFirst):
         def start(self):
             del self.jobs[max(self.jobs)]
@@ -323,13 +326,7 @@ def test_a_model_that_depends_on_the_order_of_a_dict_neither_accuses_nor_passes_
         def submit(self, job):
             pass
 
-    warning = "start depends on the order of the keys in jobs"
-    with pytest.raises(DscheckError, match=f"is undecided: {warning}"):
-        conforms(Jobs, LargestFirst, steps=5)
-    with pytest.raises(DscheckError, match=f"allows no warning: {warning}"):
-        conforms(Jobs, SmallestFirst, steps=5, strict=True)
-    with collect_summaries() as summaries:
-        conforms(Jobs, SmallestFirst, steps=5)
-    assert warning in summaries[0]
-    with pytest.raises(AssertionError, match="differs from Jobs after 1 step"):
-        conforms(Jobs, Forgetful, steps=5)
+    conforms(Jobs, OldestFirst, steps=5, budget=100, strict=True)
+    for adapter, steps in [(SmallestFirst, "3 steps"), (LargestFirst, "3 steps"), (Forgetful, "1 step")]:
+        with pytest.raises(AssertionError, match=f"differs from Jobs after {steps}"):
+            conforms(Jobs, adapter, steps=5, budget=100)

@@ -21,7 +21,6 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.checker.notation import key_order
 from dscheck.checker.traces import trace
 from dscheck.common.errors import DscheckError
 from dscheck.trace_validation.semantics import scans
@@ -179,7 +178,6 @@ def test_reports_of_a_large_dict_are_short_and_files_are_complete(monkeypatch):
 
 
 def test_a_method_that_keeps_reading_a_whole_dict_is_named(monkeypatch):
-    monkeypatch.setattr(key_order, "_is_sampled", lambda _: False)
     monkeypatch.setattr(scans, "_MIN_SIZE", 5)
     monkeypatch.setattr(scans, "_MIN_TOTAL", 50)
     assert not check(Bounded, opened(range(8))).reasons
@@ -228,34 +226,26 @@ def submitted(jobs):
     return [Reading("submit", [job]) for job in jobs]
 
 
-def test_a_log_that_fits_only_in_sorted_order_gets_a_warning():
-    log = [*submitted("ba"), Reading("start", ["a"])]
-    [warning] = check(Jobs, log).account.warnings
-    assert warning.startswith("start depends on the order of the keys in jobs")
-    assert check(Jobs, log, strict=True).verdict is Verdict.UNDECIDED
+def test_a_log_that_fits_only_in_sorted_order_is_refuted():
+    result = check(Jobs, [*submitted("ba"), Reading("start", ["a"])])
+    assert (result.verdict, result.line) == (Verdict.VIOLATED, 3)
 
 
 @pytest.mark.parametrize(
-    ("model", "log", "method"),
+    ("model", "log"),
     [
-        (Jobs, [*submitted("ba"), Reading("start", ["b"])], "start"),
-        (Jobs, [*submitted("acb"), Reading("start_last", after={"started": "b"})], "start_last"),
-        (Jobs, [*submitted("ba"), Reading("start_last"), Reading(after={"started": "a"})], "start_last"),
-        (Jobs, [*submitted("ba"), Reading(after={"oldest": "b"})], "oldest"),
-        (JobsInOrder, submitted("za"), "z_is_first"),
+        (Jobs, [*submitted("ba"), Reading("start", ["b"])]),
+        (Jobs, [*submitted("acb"), Reading("start_last", after={"started": "b"})]),
+        (Jobs, [*submitted("ba"), Reading("start_last"), Reading(after={"started": "a"})]),
+        (Jobs, [*submitted("ba"), Reading(after={"oldest": "b"})]),
+        (JobsInOrder, submitted("za")),
     ],
 )
-@pytest.mark.parametrize("is_sampled", [False, True])
-def test_a_correct_log_is_not_refuted_by_the_order_of_keys(model, log, method, is_sampled, monkeypatch):
-    monkeypatch.setattr(key_order, "_is_sampled", lambda _: is_sampled)
-    result = check(model, log)
-    assert (result.verdict, result.line) == (Verdict.UNDECIDED, len(log))
-    assert result.reasons[0].startswith(f"{method} depends on the order of the keys in jobs")
+def test_a_log_fits_with_the_keys_in_their_order_of_insertion(model, log):
+    assert check(model, log).verdict is Verdict.HOLDS
 
 
-@pytest.mark.parametrize("is_sampled", [False, True])
-def test_a_step_that_takes_any_key_does_not_depend_on_the_order(is_sampled, monkeypatch):
-    monkeypatch.setattr(key_order, "_is_sampled", lambda _: is_sampled)
+def test_a_step_that_takes_any_key_does_not_depend_on_the_order():
     log = [*submitted("bca"), Reading("start_any", after={"started": "b"})]
     assert check(Jobs, log, strict=True).verdict is Verdict.HOLDS
     assert check(Jobs, [*log, log[-1]]).verdict is Verdict.VIOLATED
@@ -291,4 +281,3 @@ def test_sending_to_every_key_does_not_depend_on_the_order(kind):
     joins = [Reading("join", [name]) for name in ("p3", "p1", "p2")]
     result = check(Group, [*joins, Reading("on_ping", ["p3"], receives={"src": "p2"})], strict=True)
     assert result.verdict is Verdict.HOLDS
-    assert "the keys of members are in sorted order" in result.account.assumptions

@@ -270,8 +270,18 @@ def test_more_unlogged_receipts_than_the_limit_are_no_mismatch():
     assert follow(raft, log, hidden=["receive"], max_hidden=4).liberties["hidden_steps"] == 4
 
 
+def test_a_log_may_list_some_entries_of_a_computed_dict():
+    class Summed(Store):
+        @property
+        def totals(self):
+            return {"written": sum(value is not None for value in self.data.values()), "keys": len(self.data)}
+
+    result = follow(Summed, [{"action": "put", "args": ["a", 1], "after": {"totals": {"written": 1}}}])
+    assert (result.verdict, list_guesses(result)) == (HOLDS, {"unshown_entries": 1})
+
+
 def test_a_limit_in_the_set_up_is_undecided(monkeypatch):
-    def create(*_):
+    def create(*_, **__):
         raise LimitReached("time")
 
     monkeypatch.setattr(Context, "create", create)

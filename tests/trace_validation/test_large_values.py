@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from dscheck import Model, Node, Verdict, action, always, choose, follow, var
-from dscheck.checker.notation.sequences import Items, MethodCall
+from dscheck.checker.notation.items import Items, MethodCall
 from dscheck.checker.notation.values import key
 from dscheck.trace_validation.semantics import large_values
 from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, LongItems

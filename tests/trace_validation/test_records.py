@@ -228,7 +228,7 @@ def test_log_sets_the_parameters():
         (lambda record: exit(0), "SystemExit"),
         (lambda record: "roll", "not a Reading"),
         (lambda record: Reading("roll", after={"totl": 1}), "Did you mean total"),
-        (lambda record: Reading(assign={"total": []}), "a list"),
+        (lambda record: Reading(assign={"total": bytearray()}), "a bytearray"),
     ],
 )
 def test_errors_of_a_mapping_have_their_place(read, problem):

@@ -19,7 +19,7 @@ from hypothesis import settings
 
 from dscheck import DscheckError, Message, Model, Node
 from dscheck.checker.catalogue import model_class
-from dscheck.checker.notation.sequences import Items
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.networks import Channel

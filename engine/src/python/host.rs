@@ -9,6 +9,7 @@
 //! learn_updates      for an update such as `count += 1`, compute the new value for each given old value
 //! plan               choose the methods whose footprints are reused too rarely to be worth recording
 //! run_directly       run those methods without recording a footprint (a *direct* run)
+//! announce_batches   name the next direct runs, so that other processes can make some of them
 //! list_hidden_slots  name the variables that the model's view omits
 //! merge              return the states whose view equals that of an earlier state, each with that state
 //! poll               check for Ctrl-C, and report progress
@@ -24,13 +25,13 @@ use std::error::Error;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError, PyValueError};
+use pyo3::exceptions::{PyException, PyKeyboardInterrupt, PyRuntimeError};
 use pyo3::prelude::*;
-use pyo3::types::{IntoPyDict, PyBytes, PyDict, PyInt, PyList};
+use pyo3::types::{IntoPyDict, PyBytes, PyDict};
 
-use super::rules::decode_leaf;
+use super::direct::DirectBatch;
 use crate::model::expand::Miss;
-use crate::model::rules::{DirectResult, StateKey};
+use crate::model::rules::DirectResult;
 use crate::model::search::{DirectQuery, Host, ModelRole, Plan, Progress, SearchError, ViewKey};
 use crate::util::budget::StopReason;
 
@@ -89,6 +90,15 @@ impl Host for PythonHost<'_> {
         let Some(runner) = self.direct_runner else { return Ok(None) };
         Python::attach(|py| {
             plan_direct_runs(runner.bind(py), states, missed).map_err(|error| to_search_error(py, error))
+        })
+    }
+
+    fn announce_batches(&self, batches: &[&[DirectQuery]], cores: usize) -> Result<(), SearchError> {
+        let Some(runner) = self.direct_runner else { return Ok(()) };
+        let batches: Vec<_> = batches.iter().copied().map(DirectBatch::new).collect();
+        Python::attach(|py| {
+            let called = runner.call_method1(py, "announce", (batches, cores));
+            called.map(drop).map_err(|error| to_search_error(py, error))
         })
     }
 
@@ -200,9 +210,6 @@ pub fn python_error(error: Box<dyn Error + Send + Sync>) -> PyErr {
     }
 }
 
-/// (slot, value) writes.
-type Changes = Vec<(u32, u32)>;
-
 /// Calls the planning method of Python's `DirectRunner`.
 ///
 /// `states` is the size of the search so far, and `missed` has the tree of each miss. The plan says for each
@@ -214,52 +221,8 @@ fn plan_direct_runs(runner: &Bound<PyAny>, states: u64, missed: Vec<u32>) -> PyR
 }
 
 /// Has Python run the trees of each query on its state, and returns the results of each query.
-///
-/// A query has a state, the `trees` to run on it, and `steps`: the step properties to evaluate on transitions
-/// from it. An entry of `steps` is (outcome, property's tree, successor), where the *outcome* is the id of
-/// the transition's writes.
-///
-/// Consecutive states differ little, so each is passed as its changes from the previous one. Python returns
-/// one flat list with a reply for each run, in the order of the queries, and within a query first `trees` and
-/// then `steps`. A reply is a *leaf*, or a list of (picks, leaf) if the method made choices. A leaf is the
-/// number of the run's result, -1 for a disabled step, or less for an exception.
 fn run_directly(runner: &Bound<PyAny>, queries: &[DirectQuery]) -> PyResult<Vec<Vec<DirectResult>>> {
-    let (batch, zero) = (PyList::empty(runner.py()), StateKey::default());
-    let mut previous = &zero;
-    for query in queries {
-        batch.append((query.state.changes_from(previous), &query.trees, group_by_step(query)))?;
-        previous = &query.state;
-    }
-    let replies = runner.call_method1("run", (batch,))?.cast_into::<PyList>()?;
-    let mut replies = replies.iter();
-    let mut read_results = |query: &DirectQuery| {
-        let on_state = query.trees.iter().map(|&tree| (tree, None));
-        let on_steps = query.steps.iter().map(|&(outcome, tree, _)| (tree, Some(outcome)));
-        let mut results = Vec::with_capacity(query.run_count());
-        for (tree, step) in on_state.chain(on_steps) {
-            let reply = replies.next().ok_or_else(|| PyValueError::new_err("a direct run has no reply"))?;
-            let result = |(picks, leaf)| DirectResult { tree, step, picks, leaf: decode_leaf(leaf) };
-            if reply.is_instance_of::<PyInt>() {
-                results.push(result((Vec::new(), reply.extract()?)));
-            } else {
-                results.extend(reply.extract::<Vec<(Vec<u32>, i64)>>()?.into_iter().map(result));
-            }
-        }
-        Ok(results)
-    };
-    queries.iter().map(&mut read_results).collect()
-}
-
-/// Returns the changes of each step, with the step properties to evaluate on it.
-///
-/// Consecutive entries with the same outcome have the same successor, so its changes are passed only once.
-fn group_by_step(query: &DirectQuery) -> Vec<(Changes, Vec<u32>)> {
-    let groups = query.steps.chunk_by(|(outcome, ..), (next_outcome, ..)| outcome == next_outcome);
-    groups
-        .map(|group| {
-            let (_, _, successor) = &group[0];
-            let properties = group.iter().map(|&(_, property, _)| property).collect();
-            (successor.changes_from(&query.state), properties)
-        })
-        .collect()
+    let batch = Bound::new(runner.py(), DirectBatch::new(queries))?;
+    runner.call_method1("run", (&batch,))?;
+    Ok(std::mem::take(&mut batch.try_borrow_mut()?.results))
 }

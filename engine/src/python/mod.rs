@@ -5,14 +5,14 @@
 //!
 //! * Model checking: Python describes a model in `rules`, and starts a `search`, which calls back through
 //!   `host`. `liveness`, `monitors`, `cluster` and `symbolic` bind the further checks and kinds of search.
-//! * Running a model's methods quickly: `dispatcher`, `slot_codec`, `value_keys` and `node_base`. Unlike the
-//!   other modules, these hold logic of their own, because it works on Python objects.
+//! * A model's data and methods: `values`, `direct` and `node_base`. Unlike the other modules, these hold
+//!   logic of their own, because it works on Python objects.
 //! * Histories: `histories` reads them; `linearizability`, `isolation` and `sessions` check them.
 //! * Simulation: `supervisor`.
 //! * For all: `interrupts` handles Ctrl-C and memory limits.
 
 mod cluster;
-mod dispatcher;
+mod direct;
 mod histories;
 mod host;
 mod interrupts;
@@ -24,11 +24,10 @@ mod node_base;
 mod rules;
 mod search;
 mod sessions;
-mod slot_codec;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervisor;
 mod symbolic;
-mod value_keys;
+mod values;
 
 use pyo3::prelude::*;
 
@@ -38,8 +37,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<search::Search>()?;
     module.add_class::<search::Report>()?;
     module.add_function(wrap_pyfunction!(search::read_level_sizes, module)?)?;
-    module.add_class::<slot_codec::SlotCodec>()?;
-    module.add_class::<dispatcher::Dispatcher>()?;
     module.add("NodeBase", node_base::create(module.py())?)?;
     module.add_class::<cluster::Worker>()?;
     module.add_class::<liveness::LivenessReport>()?;
@@ -55,6 +52,8 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("ModelChanged", module.py().get_type::<host::ModelChanged>())?;
     module.add("LevelDiffers", module.py().get_type::<host::LevelDiffers>())?;
     module.add("WorkerLost", module.py().get_type::<cluster::WorkerLost>())?;
+    values::register(module)?;
+    direct::register(module)?;
     histories::register(module)?;
     linearizability::register(module)?;
     isolation::register(module)?;

@@ -6,13 +6,13 @@
 //! The class has no data and no constructor of its own, so that it combines with any other base class as
 //! `object` does. A `#[pyclass]` would have both, so it is made with Python's C API.
 
-use std::ffi::{c_int, c_void};
+use std::ffi::{CStr, c_int, c_void};
 use std::ptr::null_mut;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
 use pyo3::ffi;
 use pyo3::prelude::*;
-use pyo3::types::PyString;
+use pyo3::types::{PyString, PyType};
 
 /// The Python string "_rank". It is set before the class exists, and never freed.
 static RANK: AtomicPtr<ffi::PyObject> = AtomicPtr::new(null_mut());
@@ -20,20 +20,29 @@ static RANK: AtomicPtr<ffi::PyObject> = AtomicPtr::new(null_mut());
 /// Creates the class.
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     RANK.store(PyString::intern(py, "_rank").into_ptr(), Ordering::Relaxed);
-    let mut slots = [
-        ffi::PyType_Slot { slot: ffi::Py_tp_hash, pfunc: hash as *mut c_void },
-        ffi::PyType_Slot { slot: ffi::Py_tp_richcompare, pfunc: compare as *mut c_void },
-        ffi::PyType_Slot { slot: 0, pfunc: null_mut() },
-    ];
+    let slots = [(ffi::Py_tp_hash, hash as *mut c_void), (ffi::Py_tp_richcompare, compare as *mut c_void)];
+    create_class(c"dscheck._engine.NodeBase", &py.get_type::<PyAny>(), &slots)
+}
+
+/// Creates a subclass of `base` that adds no data. Each slot is its number and its function.
+pub fn create_class<'py>(
+    name: &'static CStr,
+    base: &Bound<'py, PyType>,
+    slots: &[(c_int, *mut c_void)],
+) -> PyResult<Bound<'py, PyAny>> {
+    let terminated = slots.iter().copied().chain([(0, null_mut())]);
+    let mut slots: Vec<_> = terminated.map(|(slot, pfunc)| ffi::PyType_Slot { slot, pfunc }).collect();
     let mut spec = ffi::PyType_Spec {
-        name: c"dscheck._engine.NodeBase".as_ptr(),
+        name: name.as_ptr(),
         basicsize: 0,
         itemsize: 0,
         flags: (ffi::Py_TPFLAGS_DEFAULT | ffi::Py_TPFLAGS_BASETYPE) as _,
         slots: slots.as_mut_ptr(),
     };
     // SAFETY: the slots end with a zero entry, the name is static, and Python copies everything else.
-    unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyType_FromSpec(&mut spec)) }
+    unsafe {
+        Bound::from_owned_ptr_or_err(base.py(), ffi::PyType_FromSpecWithBases(&mut spec, base.as_ptr()))
+    }
 }
 
 /// Returns the rank of a node, or null with an exception. The thread must be attached to Python.

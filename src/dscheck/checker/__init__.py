@@ -4,7 +4,6 @@
 #
 #   notation/   the classes and decorators that models are written with
 #   catalogue   finds a model class by its name or file
-#   plain/      runs a model's methods on ordinary Python objects, without tracking
 #   rules/      runs a model's methods on tracked state, and passes their footprints to the engine
 #   traces/     counterexamples: built, explained, drawn, saved and replayed
 #   search/     explicit and symbolic search, and proof by induction; each returns a result

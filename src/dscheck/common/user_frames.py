@@ -56,6 +56,8 @@ def last_user_frame(error: BaseException) -> traceback.FrameSummary | None:
     Without one, the user's code may be an installed package: return the innermost frame outside dscheck.
     """
     outside = [frame for frame in frames_of(error) if not is_dscheck(frame.filename)]
+    # The methods that `dataclass` generates have no file, and neither has the code of `python -c`.
+    outside.sort(key=lambda frame: frame.filename == "<string>")
     return next((frame for frame in outside if is_user_code(frame.filename)), outside[0] if outside else None)
 
 

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from hypothesis.errors import Flaky
 
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import call_precisely
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.errors import DscheckError
 from dscheck.common.outcome import CheckFailed
@@ -18,6 +19,7 @@ from dscheck.testing.model_based.check import Compare, check_conformance
 from dscheck.testing.model_based.cover import DEFAULT_LENGTH, CoverKind, CoverOptions
 from dscheck.testing.model_based.driver import Mismatch
 from dscheck.testing.model_based.python_driver import PythonDriver
+from dscheck.testing.model_based.result import Conformance
 from dscheck.testing.model_based.walker import ModelWalker
 from dscheck.testing.summaries import report_summary, require_nonvacuous
 
@@ -100,16 +102,20 @@ def conforms(
         depth=None if length else 0,  # with `steps=0`, not even the runs to actions may take a step
     )
     strictness = Account(allow_vacuous=allow_vacuous, strict=strict)
+
+    def check(instance: Model) -> tuple[str, Conformance]:
+        driver = PythonDriver(instance, adapter)
+        return driver.name, check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
+
     try:
-        driver = PythonDriver(model if isinstance(model, Model) else model(), adapter)
-        result = check_conformance(driver.walker, driver, options, _search_mismatch, strictness)
+        name, result = call_precisely(check, model if isinstance(model, Model) else model())
     except SystemExit as raised:  # with status 0, it would end a script as if the test had passed
         raise DscheckError(f"the adapter raised {raised!r} outside a step, which ended the test") from raised
     if result.verdict is Verdict.VIOLATED:
         raise CheckFailed(result)
     # `untested` has the reasons why the test could not have failed. They are errors unless `allow_vacuous`.
     if result.account.untested:
-        require_nonvacuous(driver.name, result.account)
+        require_nonvacuous(name, result.account)
     if not result:  # the verdict is undecided
         raise DscheckError(str(result))
     report_summary(str(result))

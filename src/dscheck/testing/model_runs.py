@@ -10,9 +10,10 @@ from hypothesis import note
 from hypothesis import strategies as st
 
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.common.formatting import plural
-from dscheck.testing.model_based.walker import ModelWalker, to_plain
+from dscheck.testing.model_based.walker import ModelWalker, Walk, to_plain
 
 if TYPE_CHECKING:
     from dscheck.checker.traces.trace import Trace
@@ -64,17 +65,29 @@ def runs(
     Raises:
         ModelError: While a run is generated, if a step of the model raises an exception.
     """
-    walker = ModelWalker(model if isinstance(model, Model) else model(), faults)
-    return _draw_run(walker, steps)
+    instance = model if isinstance(model, Model) else model()
+    walkers = [ModelWalker(with_precision(instance, Precision(keeps_all_orders=True)), faults)]
+    return _draw_run(walkers, steps)
 
 
 @st.composite
-def _draw_run(draw: st.DrawFn, walker: ModelWalker, max_steps: int) -> Run:
-    """Draw a run, and note it so that Hypothesis prints it if the test fails."""
+def _draw_run(draw: st.DrawFn, walkers: list[ModelWalker], max_steps: int) -> Run:
+    """Draw a run, and note it so that Hypothesis prints it if the test fails.
+
+    It uses the last of `walkers`, and appends one for a more precise model if that is needed.
+    """
+    walker = walkers[-1]
     start = draw(st.integers(0, len(walker.initial) - 1))
     # Each drawn number selects one of the enabled steps, by a hash of the number and the step's label. So
     # when Hypothesis removes a number to shrink the run, most of the others still select the same steps.
-    walk = walker.walk(start, draw(st.lists(st.integers(0, 2**16 - 1), max_size=max_steps)))
+    numbers = draw(st.lists(st.integers(0, 2**16 - 1), max_size=max_steps))
+
+    def take_walk(model: Model) -> Walk:
+        if model is not walkers[-1].model:
+            walkers.append(ModelWalker(model, walker.faults))
+        return walkers[-1].walk(start, numbers)
+
+    walk, walker = call_precisely(take_walk, walker.model), walkers[-1]
     first, *states = (to_plain(walker.decode_variables(state)) for state in walk.states)
     steps = (
         RunStep(call.name, call.plain_args, state) for call, state in zip(walk.calls, states, strict=True)

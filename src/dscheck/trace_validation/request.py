@@ -190,8 +190,7 @@ class Request(FollowOptions):
     """Whether the record of a step must show all messages that the step sends. If not, later records may."""
     tries_all_orders: bool = False
     """Whether to try every interleaving of the events of different logs or nodes, instead of one."""
-    audits_all_runs: bool = False
-    """Whether to test every execution of a method, and not only a sample, for a dependence on the order of a
-    dict's keys. A model gets the keys sorted, unlike the logged program."""
+    compares_order: bool = False
+    """Whether states that differ only in the order of a dict's keys are kept apart."""
     last_event: int | None = None
     """Stop once this many events of the log have been matched with steps."""

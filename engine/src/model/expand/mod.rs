@@ -66,7 +66,8 @@ use valid_steps::EffectSet;
 use crate::model::layout::{Layout, NO_SLOT};
 use crate::model::patches::Patches;
 use crate::model::rules::{
-    Gap, Leaf, Node, NodeId, Observation, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP, WalkEnd,
+    Gap, Leaf, Node, NodeId, Observation, Picks, RuleSet, StateResults, StepId, TreeKind, UNKNOWN_STEP,
+    WalkEnd,
 };
 use crate::model::store::{MergedStates, Store};
 use crate::model::symmetry::SymmetryScratch;
@@ -449,7 +450,7 @@ impl Expander {
         }
         let mut branches = std::mem::take(&mut self.branches[tree as usize]);
         branches.clear();
-        self.collect_branches(snapshot, tree, (end, 0), &mut Vec::new(), &mut branches, misses);
+        self.collect_branches(snapshot, tree, (end, 0), &mut Picks::new(), &mut branches, misses);
         self.branches[tree as usize] = branches;
         if misses.len() > miss_count {
             self.fill_gap_directly(snapshot, tree, misses, miss_count);
@@ -465,7 +466,7 @@ impl Expander {
         snapshot: &Snapshot,
         tree: u32,
         (end, node): (WalkEnd, NodeId),
-        picks: &mut Vec<u32>,
+        picks: &mut Picks,
         branches: &mut Vec<Branch>,
         misses: &mut Vec<Miss>,
     ) {
@@ -477,8 +478,10 @@ impl Expander {
                 leaf,
                 step_id: rules.independence.step_at(node),
             }),
+            // `fill_gap_directly` replaces the requests of a direct tree, so they need no content.
+            WalkEnd::Gap(_) if rules.direct.is_direct(tree) => misses.push(Miss::default()),
             WalkEnd::Gap(gap) => {
-                misses.push(Miss { picks: picks.clone(), ..Miss::tracked(snapshot, gap, tree, &self.words) })
+                misses.push(Miss { picks: picks.to_vec(), ..Miss::tracked(snapshot, gap, tree, &self.words) })
             }
             WalkEnd::Choice(choice) => {
                 let Node::Choose { children } = rules.forest.node(choice) else {
@@ -540,7 +543,7 @@ impl Expander {
         let raising =
             self.branches[tree as usize].iter().find(|branch| matches!(branch.leaf, Leaf::Raised(_)));
         match self.result[tree as usize] {
-            TreeResult::Branches => raising.map(|branch| branch.picks.clone()).unwrap_or_default(),
+            TreeResult::Branches => raising.map(|branch| branch.picks.to_vec()).unwrap_or_default(),
             TreeResult::Disabled | TreeResult::Leaf(_) => Vec::new(),
         }
     }

@@ -29,14 +29,14 @@ use super::step_cache::Half;
 use super::tree_set::members;
 use super::{Expander, Snapshot, TreeResult};
 use crate::model::layout::{LEAF_WORDS, half_of};
-use crate::model::rules::{Leaf, SleepSet, StepId, UNKNOWN_STEP};
+use crate::model::rules::{Leaf, Picks, SleepSet, StepId, UNKNOWN_STEP};
 use crate::model::store::{NEW_NODE, pair};
 use crate::model::symmetry::Symmetry;
 
 /// One path through the nondeterministic choices of a decision tree.
 pub struct Branch {
     /// The alternative that it takes at each choice.
-    pub picks: Vec<u32>,
+    pub picks: Picks,
     pub leaf: Leaf,
     pub step_id: StepId,
 }

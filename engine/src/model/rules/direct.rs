@@ -14,17 +14,18 @@
 //! when the search changes how it packs slots into bits. The table is kept for the whole search, because
 //! traces and liveness checking expand states again.
 
-use std::collections::hash_map::Entry;
+use std::hash::Hasher;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::Leaf;
-use crate::util::hashing::{FastMap, FastSet};
+use crate::util::hashing::{FastMap, FxHasher};
 use crate::util::varint::{read_varint, write_varint};
 
-/// Longer results are seldom equal, so looking for them among the shared ones would not pay.
-const MAX_SHARED_BYTES: usize = 32;
+/// The alternative that a run takes at each nondeterministic choice.
+pub type Picks = SmallVec<[u32; 4]>;
 
 /// A state, as varints: for each slot that does not hold 0, its distance from the previous one and its value.
 /// So `[0, 5, 0, 2]` is 1, 5, 2, 2, and slots that are added later do not change it.
@@ -42,6 +43,12 @@ impl StateKey {
         StateKey(bytes.into())
     }
 
+    fn digest(&self) -> u64 {
+        let mut hasher = FxHasher::default();
+        hasher.write(&self.0);
+        hasher.finish()
+    }
+
     /// Iterates over the non-zero slots and their values, in ascending order.
     fn entries(&self) -> impl Iterator<Item = (u32, u32)> {
         let (mut position, mut slot) = (0, 0);
@@ -55,7 +62,7 @@ impl StateKey {
 
     /// Returns the (slot, value) writes that turn `before` into this state.
     pub fn changes_from(&self, before: &StateKey) -> Vec<(u32, u32)> {
-        let (mut old, mut changes) = (before.entries().peekable(), Vec::new());
+        let (mut old, mut changes) = (before.entries().peekable(), Vec::with_capacity(16));
         for (slot, value) in self.entries() {
             while let Some((cleared, _)) = old.next_if(|&(old_slot, _)| old_slot < slot) {
                 changes.push((cleared, 0));
@@ -77,10 +84,15 @@ pub struct DirectResult {
     /// `None`, except for a property of steps. That is evaluated once for each step from the state, and this
     /// is the outcome of that step.
     pub step: Option<u32>,
-    /// The alternative that the run took at each nondeterministic choice.
-    pub picks: Vec<u32>,
+    pub picks: Picks,
     /// How the run ended: a guard was false, it has an outcome (for a predicate, 1 or 0), or it raised.
     pub leaf: Leaf,
+}
+
+impl DirectResult {
+    pub fn is_of_same_run(&self, other: &DirectResult) -> bool {
+        (self.tree, self.step) == (other.tree, other.step)
+    }
 }
 
 /// The direct results of one state, sorted by step and tree.
@@ -104,13 +116,11 @@ impl StateResults {
 pub struct DirectTable {
     /// The trees that Python runs directly on a state that no footprint covers, in ascending order.
     pub trees: Vec<u32>,
-    /// The results of each state, as written by `encode`.
-    results: FastMap<StateKey, Arc<[u8]>>,
-    /// The distinct short values of `results`, which many states share.
-    #[serde(skip)]
-    shared: FastSet<Arc<[u8]>>,
-    #[serde(skip)]
-    pub estimated_bytes: usize,
+    /// The states, each after its length, and a *record* for each call of `add`. A record has the position of
+    /// the previous one with the same digest (or 0), that of its state, its number of results, and the results.
+    bytes: Vec<u8>,
+    /// By the digest of a state: the position of the last record. No record is at 0, since a state is there.
+    last_records: FastMap<u64, usize>,
 }
 
 impl DirectTable {
@@ -122,42 +132,51 @@ impl DirectTable {
     /// Returns whether any tree is, or has been, run directly.
     #[inline]
     pub fn is_used(&self) -> bool {
-        !self.trees.is_empty() || !self.results.is_empty()
+        !self.trees.is_empty() || !self.bytes.is_empty()
+    }
+
+    pub fn estimated_bytes(&self) -> usize {
+        self.bytes.len() + 17 * self.last_records.capacity()
+    }
+
+    /// Iterates over the records of a state, from the one at `next` backwards. For each, it gives the position
+    /// of the state, and that of the number of results.
+    fn records<'a>(&'a self, state: &'a StateKey, mut next: usize) -> impl Iterator<Item = (usize, usize)> {
+        let records = std::iter::from_fn(move || {
+            let mut position = Some(next).filter(|&next| next != 0)?;
+            next = read_varint(&self.bytes, &mut position) as usize;
+            Some((read_varint(&self.bytes, &mut position) as usize, position))
+        });
+        records.filter(|&(mut position, _)| {
+            let length = read_varint(&self.bytes, &mut position) as usize;
+            self.bytes[position..][..length] == *state.0
+        })
     }
 
     /// Adds results of trees that have none in this state yet.
     pub fn add(&mut self, state: &StateKey, results: &[DirectResult]) {
-        // 64 bytes are for the entry of the table and the headers of its allocations.
-        self.estimated_bytes += 64 + state.0.len() + 4 * results.len();
-        let mut bytes = Vec::with_capacity(128);
-        let entry = self.results.entry(state.clone());
-        if let Entry::Occupied(known) = &entry {
-            let earlier = known.get();
-            bytes.extend_from_slice(earlier);
-            // The two references are those of this entry and of `shared`.
-            if earlier.len() <= MAX_SHARED_BYTES && Arc::strong_count(earlier) == 2 {
-                self.shared.remove(earlier); // no other state has these results
-            }
+        let digest = state.digest();
+        let previous = self.last_records.get(&digest).copied().unwrap_or(0);
+        let known = self.records(state, previous).next();
+        let bytes = &mut self.bytes;
+        let state_position = known.map_or(bytes.len(), |(position, _)| position);
+        if known.is_none() {
+            write_varint(bytes, state.0.len() as u64);
+            bytes.extend_from_slice(&state.0);
         }
-        results.iter().for_each(|result| encode(result, &mut bytes));
-        if bytes.len() > MAX_SHARED_BYTES {
-            entry.insert_entry(bytes.into());
-            return;
-        }
-        let encoded = self.shared.get(bytes.as_slice()).cloned().unwrap_or_else(|| {
-            let encoded: Arc<[u8]> = bytes.into();
-            self.shared.insert(Arc::clone(&encoded));
-            encoded
-        });
-        entry.insert_entry(encoded);
+        self.last_records.insert(digest, bytes.len());
+        [previous, state_position, results.len()]
+            .iter()
+            .for_each(|&number| write_varint(bytes, number as u64));
+        results.iter().for_each(|result| encode(result, bytes));
     }
 
     /// Decodes the results of a state. There are none if no tree was run on it.
     pub fn load(&self, state: StateKey) -> StateResults {
-        let bytes = self.results.get(&state).map_or(&[][..], |bytes| bytes);
-        let (mut results, mut position) = (Vec::with_capacity(bytes.len() / 4), 0);
-        while position < bytes.len() {
-            results.push(decode(|| read_varint(bytes, &mut position)));
+        let (last, mut results) = (self.last_records.get(&state.digest()).copied().unwrap_or(0), Vec::new());
+        for (_, mut position) in self.records(&state, last) {
+            let count = read_varint(&self.bytes, &mut position);
+            results.extend((0..count).map(|_| decode(|| read_varint(&self.bytes, &mut position))));
         }
         results.sort_by_key(|result| (result.step, result.tree));
         StateResults { state, results }
@@ -215,8 +234,7 @@ mod tests {
 
     #[test]
     fn results_accumulate_for_each_state() {
-        let result =
-            |tree, step, picks: &[u32], leaf| DirectResult { tree, step, picks: picks.to_vec(), leaf };
+        let result = |tree, step, picks: &[u32], leaf| DirectResult { tree, step, picks: picks.into(), leaf };
         let branches =
             [result(200, None, &[0, 1], Leaf::Outcome(0)), result(200, None, &[1], Leaf::Raised(0))];
         let later = [result(3, None, &[], Leaf::Disabled), result(3, Some(0), &[], Leaf::Outcome(1))];

@@ -36,7 +36,7 @@ mod independence;
 mod observation;
 
 pub use descriptions::{Signature, TreeDescriptions};
-pub use direct::{DirectResult, DirectTable, StateKey, StateResults};
+pub use direct::{DirectResult, DirectTable, Picks, StateKey, StateResults};
 pub use forest::{
     CONTINUATION_BASE, Children, Contradiction, Forest, Gap, Leaf, Node, NodeId, PathEntry, Tree, TreeKind,
     WalkEnd,
@@ -174,7 +174,7 @@ impl RuleSet {
             + 16 * view_entries
             + 8 * update_entries
             + self.forest.estimate_bytes()
-            + self.direct.estimated_bytes
+            + self.direct.estimated_bytes()
     }
 
     pub fn add_group(&mut self) -> u32 {

@@ -29,6 +29,8 @@ use crate::util::records::Record;
 
 /// The number of runs that Python makes between two *polls*, which check the limits and signals.
 const RUNS_PER_POLL: usize = 2048;
+/// Fewer batches are not divided among processes.
+const MIN_SHARED_BATCHES: usize = 3;
 
 /// The direct runs to make on one state.
 #[derive(Clone, Default)]
@@ -43,6 +45,12 @@ pub struct DirectQuery {
 impl DirectQuery {
     pub fn run_count(&self) -> usize {
         self.trees.len() + self.steps.len()
+    }
+
+    /// Iterates over its runs: the tree of each, and for a step property the outcome of the step.
+    pub fn runs(&self) -> impl Iterator<Item = (u32, Option<u32>)> {
+        let on_steps = self.steps.iter().map(|&(outcome, tree, _)| (tree, Some(outcome)));
+        self.trees.iter().map(|&tree| (tree, None)).chain(on_steps)
     }
 }
 
@@ -163,7 +171,7 @@ impl Session<'_> {
             self.space.rules.write().expect("rules are not poisoned").set_direct_trees(trees);
         }
         direct.deduplicate();
-        let mut rest = direct.queries.as_slice();
+        let (mut rest, mut batches) = (direct.queries.as_slice(), Vec::new());
         while !rest.is_empty() {
             // A batch ends with the query that completes `RUNS_PER_POLL` runs.
             let mut runs = 0;
@@ -173,10 +181,23 @@ impl Session<'_> {
             };
             let (batch, later) =
                 rest.split_at(rest.iter().position(is_last).map_or(rest.len(), |last| last + 1));
+            batches.push(batch);
+            rest = later;
+        }
+        let cores = self.thread_count();
+        if cores == 1 || batches.len() < MIN_SHARED_BATCHES {
+            return self.answer_batches(&batches);
+        }
+        let answered =
+            self.host.announce_batches(&batches, cores).and_then(|()| self.answer_batches(&batches));
+        answered.and(self.host.announce_batches(&[], cores))
+    }
+
+    fn answer_batches(&mut self, batches: &[&[DirectQuery]]) -> Result<(), SearchError> {
+        for batch in batches {
             let results = self.host.run_directly(batch)?;
             self.store_direct_results(batch, &results).map_err(|error| SearchError::Failure(error.into()))?;
             self.poll()?;
-            rest = later;
         }
         Ok(())
     }

@@ -12,9 +12,9 @@ It recognises these by the class of the current `Run`, the object through which 
     RefinementRun    the mapping to the abstract model           off
     ObjectRun        a method whose use of `is` is audited       on if the method is a step
     TrackedRun       a step, whose reads are recorded            on unless it is of the abstract model
-    EncodedRun       any method, without a record of its reads   on during a step
+    DirectRun       any method, without a record of its reads   on during a step
 
-A run of the last kind is called *direct*. One `EncodedRun` serves all direct runs, of steps and properties
+A run of the last kind is called *direct*. One `DirectRun` serves all direct runs, of steps and properties
 alike. So the search passes each step through `wrap_direct_step`, which marks the time in which it runs.
 """
 
@@ -30,7 +30,7 @@ from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.setup import SetupRun
 from dscheck.checker.rules.audits.object_run import ObjectRun
-from dscheck.checker.rules.direct.encoded_run import EncodedRun
+from dscheck.checker.rules.direct.direct_run import DirectRun
 from dscheck.checker.rules.direct.hooks import Step
 from dscheck.checker.rules.runs.read_only_runs import RefinementRun
 from dscheck.checker.rules.runs.tracked_run import TrackedRun
@@ -89,7 +89,7 @@ class Switch:
         Each execution has another object, by which `count_iteration` notices that it must count from 1 again.
         """
         run = current_run()
-        if isinstance(run, EncodedRun):  # a direct run
+        if isinstance(run, DirectRun):  # a direct run
             return self._direct_step
         is_other = (
             isinstance(run, ReadOnly | RefinementRun | SetupRun)

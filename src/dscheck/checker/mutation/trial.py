@@ -77,9 +77,12 @@ class Trial:
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
         # Without a patch, the switch only counts iterations. `audit_direct_runs` keeps one audit on, even
         # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong. A
-        # direct run executes a method on plain objects, without recording what it reads.
+        # direct run executes a method on built-in objects, without recording what it reads.
         with self.mutations.apply(None, None) as switch, audit_direct_runs():
             self.original = original = explore(model, **options, **original_options)
+        # States can be compared only at one precision, so the mutants start at that of the original.
+        if original.graph and original.graph.system.model.layout.precision != model.layout.precision:
+            self.model = original.graph.system.model
         self._max_iterations = max(_MIN_ITERATIONS, _ITERATION_FACTOR * switch.most_iterations)
         self.max_states: int = options["states"] or STATE_FACTOR * original.states + EXTRA_STATES
         self._seconds = options["time"] or max(_MIN_SECONDS, _TIME_FACTOR * original.seconds)
@@ -175,6 +178,9 @@ class Trial:
             return replace(mutant, status="unchanged", explanation=explanation, more=False, fewer=False)
         if self._graph is None or result.graph is None:
             return self._classify_by_count(mutant, result)
+        if result.graph.system.model.layout.precision != self.model.layout.precision:
+            explanation = "no property fails, although it shares a container or uses the order of keys"
+            return replace(mutant, status="survived", explanation=explanation)
         # The comparison needs the original's code at times, and `suspend` removes the patch for that.
         difference = self._graph.compare(result, partial(self.mutations.suspend, patch))
         return self._classify_difference(mutant, result, difference)

@@ -22,7 +22,11 @@ When a method runs:
     run.py         defines the operations of a run
     sets.py, sequences.py, dicts.py, tables.py, counters.py
                    translate the methods of each container into these operations
-    values.py      decides which objects a state may hold, and compares and orders them
+    held_objects.py, real_objects.py
+                   keep the objects that the method has read or assigned, and write them when it returns
+    codec.py       turns objects with containers into immutable values, and back
+    values.py      decides which objects are immutable, and compares and orders them
+    precision.py   says whether states record the order of keys (key_order.py) and shared containers
 """
 
 from dscheck._compat import aliases

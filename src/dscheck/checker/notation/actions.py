@@ -12,7 +12,7 @@ The decorators only mark a method; the checker calls it. A failed `require` ends
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Literal, TypeVar, cast, overload
+from typing import Any, Literal, TypeVar, overload
 
 from dscheck.checker.notation.conditions import is_met
 from dscheck.checker.notation.marks import mark
@@ -102,12 +102,13 @@ def choose(options: Iterable[T]) -> T:
     run = require_run("choose(...)")  # the checker's object for the current call, which picks the option
     # A tuple or range is not copied. A range may be huge, since `dscheck follow` can take the choice from a
     # log without trying every option.
+    chosen: T
     if type(options) is tuple or type(options) is range:
-        chosen: T = run.choose(options)
-        return chosen
-    if type(options) is list:
-        return cast(T, run.choose(tuple(options)))
-    if isinstance(options, str) or not isinstance(options, Iterable):
+        chosen = run.choose(options)
+    elif type(options) is list:
+        chosen = run.choose(tuple(options))
+    elif type(options) is not set and (isinstance(options, str) or not isinstance(options, Iterable)):
         raise ModelError(f"choose({options!r}): write the options as a tuple, such as choose((1, 2, 3))")
-    # `in_order` sorts a set, so that an option has the same index in every call and in every process.
-    return cast(T, run.choose(tuple(in_order(options))))
+    else:  # `in_order` sorts a set, so that an option has the same index in every call and in every process
+        chosen = run.choose(tuple(in_order(options)))
+    return chosen

@@ -16,9 +16,10 @@ instantiated. By then, the function that defined the classes may have returned:
 from __future__ import annotations
 
 import inspect
+import re
 import sys
-from types import FrameType, SimpleNamespace
-from typing import Any, get_type_hints
+from types import FrameType, NoneType, SimpleNamespace, UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
 
 from dscheck.common.errors import ModelError
 
@@ -76,3 +77,13 @@ def annotation_of(cls: type, name: str) -> tuple[Any, type] | None:
         if name in (annotations := inspect.get_annotations(base)):
             return annotations[name], base
     return None
+
+
+def is_optional(cls: type, name: str) -> bool:
+    """Return whether a variable is annotated with a union that includes None, without evaluating that."""
+    annotation, _ = annotation_of(cls, name) or (None, None)
+    if not isinstance(annotation, str):
+        return get_origin(annotation) in (Union, UnionType) and NoneType in get_args(annotation)
+    while (shorter := re.sub(r"\[[^][]*\]", "", annotation)) != annotation:  # drop the type arguments
+        annotation = shorter
+    return re.search(r"\b(None|Optional)\b", annotation) is not None

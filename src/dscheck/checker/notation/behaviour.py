@@ -208,7 +208,7 @@ class Behaviour:
             raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
         members = annotation if isinstance(annotation, range) else enumerate_range(annotation, self._layout)
         # `follow` takes an action's arguments from a log, and need not list them. So their type need not
-        # be finite, if it is *plain data*: int, float, str, or unions and containers of these.
+        # be finite, if it is *plain data*, which a state can hold.
         if members is None and not (declared.kind == "action" and is_plain_data(annotation, self._layout)):
             raise ModelError(f"{context}: {suggest_finite_type(annotation)}")
         return ParameterRange(name, annotation, members)

@@ -15,6 +15,7 @@ from inspect import get_annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from dscheck.checker.notation.annotations import is_optional
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.values import NotAValue
@@ -39,7 +40,7 @@ class VariableOwner:
     """The base class of models and nodes: routes assignments to variables, and rejects most others."""
 
     _plain_writers: Mapping[str, Callable[[Any], None]] = MappingProxyType({})
-    """By name, the function that assigns each variable while a method runs on plain Python objects.
+    """By name, the function that assigns each variable during a direct run.
 
     The checker sets this for such runs. Otherwise it is empty, and `Variable.set` makes the assignment.
     """
@@ -74,8 +75,10 @@ def _check_assignment(owner: object, name: str, in_setup: bool) -> None:
 
 
 def freeze_class_constants(cls: type) -> None:
-    """Freeze the containers in a class body."""
+    """Freeze the containers in a class body, and adapt the variables that are annotated as optional."""
     for name, value in list(vars(cls).items()):
+        if isinstance(value, Variable) and is_optional(cls, name):
+            setattr(cls, name, value.allow_none())
         constant = value if name.startswith("__") else freeze(value, f"{cls.__name__}.{name}")
         if constant is not value:
             setattr(cls, name, constant)

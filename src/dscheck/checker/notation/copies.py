@@ -26,7 +26,7 @@ from functools import cache, partial
 from typing import Any
 
 from dscheck.checker.notation.introspection import NodeCopy, Ranked, rebuild
-from dscheck.checker.notation.run import Collection, Place, Run, current_run, require_run
+from dscheck.checker.notation.run import Collection, Place, Run, current_run, name_holder, require_run
 from dscheck.common.errors import ModelError
 from dscheck.common.user_frames import is_user_code
 
@@ -126,8 +126,14 @@ _is_user_file: Callable[[str], bool] = cache(is_user_code)
 @cache
 def _copy_class(cls: type) -> type:
     """Return the class of the snapshots of a node class. It has the same name."""
-    members = {"__qualname__": cls.__qualname__, "__module__": cls.__module__}
+    members = {"__qualname__": cls.__qualname__, "__module__": cls.__module__, "_resolve": _resolve_copy}
     return type(cls)(cls.__name__, (NodeCopy, cls), members)
+
+
+def _resolve_copy(copied: NodeCopy) -> Ranked:
+    if (run := current_run()) is not None:
+        run.resolved_copies += 1
+    return copied._original
 
 
 def restore_nodes(value: Any, stored_in: Place | Collection | type | None = None) -> Any:
@@ -141,9 +147,5 @@ def restore_nodes(value: Any, stored_in: Place | Collection | type | None = None
         return value
     restored = rebuild(value, lambda part: part._original if isinstance(part, NodeCopy) else part)
     if restored is not value and stored_in is not None:
-        run.stored_copies |= {_name_holder(stored_in)}
+        run.stored_copies |= {name_holder(stored_in)}
     return restored
-
-
-def _name_holder(holder: Place | Collection | type) -> str:
-    return holder.__name__ if isinstance(holder, type) else f"{type(holder.owner).__name__}.{holder.name}"

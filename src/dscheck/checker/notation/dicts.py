@@ -7,6 +7,7 @@ the state) as little as it can, because the checker reuses a run in all states t
     "a" in self.locks           observes whether that key is present
     self.locks.get("a")         observes the entry of that key
     len(self.locks)             observes one number
+    sorted(self.locks)          observes which keys are present
     self.locks.items()          observes all entries, and then calls the method of a built-in dict
 
 Terms:
@@ -15,27 +16,23 @@ Terms:
   `EntryBuffer`, whose `find` returns MISSING for an absent key.
 * A `Collection` identifies the variable, and a `Place` one of its entries.
 * A *table* is another kind of variable: a dict with fixed keys.
-* `NotAValue` is the base class of the objects that refer to a part of the state, such as tables and
-  `TrackedDict`, and so cannot be stored in it.
-* Containers in the state are frozen. `to_mutable` copies such a container, so that the method can change it,
-  and returns any other object as it is.
 
 A parameter `name` is a key of the dict, except in `_operator` and `__getattr__`.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Hashable, MutableMapping
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, MutableMapping
 from copy import deepcopy
 from types import FunctionType
 from typing import Any, Self
 
+from dscheck.checker.notation.codec import Proxy, copy_constant, find_builtin_class
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
-from dscheck.checker.notation.frozen import find_builtin_class, get_factory, to_mutable
-from dscheck.checker.notation.held_objects import UnwrappedContainer
+from dscheck.checker.notation.held_objects import DEFAULTS_ADDED, UnwrappedContainer
 from dscheck.checker.notation.run import Collection, Place, current_run, require_run
-from dscheck.checker.notation.values import NotAValue, format_value
+from dscheck.checker.notation.values import format_value
 from dscheck.common.errors import ModelError
 from dscheck.common.formatting import with_article
 
@@ -63,7 +60,7 @@ def _operator(name: str) -> Any:
 
 
 @MutableMapping.register
-class TrackedDict(NotAValue):
+class TrackedDict(Proxy):
     """The dict in a variable. It holds no entries itself, but uses the buffer of the current run."""
 
     _invalid_reason = "a dict variable, whose entries differ from state to state; write dict(...) around it"
@@ -79,7 +76,7 @@ class TrackedDict(NotAValue):
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         """The imitated class. So `isinstance(self, Counter)` is true if the variable is a `Counter`."""
-        return self._empty._builtin_class
+        return type(self._empty)
 
     @property
     def _entries(self) -> EntryBuffer:
@@ -94,32 +91,27 @@ class TrackedDict(NotAValue):
 
         The state stores only the entries. So the value must have the declared class and `default_factory`.
         """
-        cls, factory = self._empty._builtin_class, get_factory(self._empty)
-        is_table = isinstance(value, NotAValue) and not isinstance(value, TrackedDict)
-        if is_table or find_builtin_class(value) is not cls:
+        cls, factory = type(self._empty), _get_factory(self._empty)
+        if (isinstance(value, Proxy) and value.is_table) or find_builtin_class(value) is not cls:
             advice = (
                 f"write {cls.__name__}(...) around it"
                 if isinstance(value, dict)
-                else "to empty it, call clear()"
+                else "to empty it, call clear(); to allow None, annotate it with `| None`"
             )
             raise ModelError(
                 f"{self._collection} is declared as {with_article(cls.__name__)}, and cannot become "
                 f"{format_value(value)}; {advice}"
             )
-        if _identify_factory(get_factory(value)) != _identify_factory(factory):
+        if _identify_factory(_get_factory(value)) != _identify_factory(factory):
             raise ModelError(
                 f"{self._collection} keeps the default_factory of its declaration, {format_value(factory)}; "
                 "assign a defaultdict with the same one, or call clear() and update(...)"
             )
         if isinstance(value, TrackedDict):
             return value
-        value = to_mutable(value)
-        borrowed = BorrowedDict(value)
-        for name, entry in value.items():
-            value[name] = to_mutable(entry)
-        return borrowed
+        return BorrowedDict(copy_constant(value))
 
-    # -- methods that observe one key, or the size
+    # -- methods that observe one key, all keys, or the size
 
     def __contains__(self, name: Hashable) -> bool:
         return self._entries.has(name)
@@ -127,13 +119,18 @@ class TrackedDict(NotAValue):
     def __len__(self) -> int:
         return self._entries.count()
 
+    def __iter__(self) -> Iterator[Any]:
+        return self._entries.iterate()
+
     def __getitem__(self, name: Hashable) -> Any:
         if (value := self._entries.find(name)) is MISSING:
             if isinstance(self, Counter):
                 return 0
-            if (factory := get_factory(self._empty)) is None:
+            if (factory := _get_factory(self._empty)) is None:
                 raise self._make_key_error(name)
-            return self.setdefault(name, factory())
+            self._entries.put(name, value := factory(), DEFAULTS_ADDED)
+            if isinstance(value, list | set | dict):  # so that a property cannot change it unnoticed
+                require_run(self._collection).adopt(value, self._collection, name)
         return value
 
     def get(self, name: Hashable, default: Any = None, /) -> Any:
@@ -141,7 +138,7 @@ class TrackedDict(NotAValue):
         return default if value is MISSING else value
 
     def __setitem__(self, name: Hashable, value: Any) -> None:
-        self._entries.put(name, to_mutable(value))
+        self._entries.put(name, copy_constant(value))
 
     def __delitem__(self, name: Hashable) -> None:
         if name in self:
@@ -191,13 +188,11 @@ class TrackedDict(NotAValue):
     def __getattr__(self, name: str) -> Any:
         if name == "default_factory":
             return getattr(self._empty, name)
-        if name.startswith("_") or not hasattr(self._empty._builtin_class, name):
+        if name.startswith("_") or not hasattr(type(self._empty), name):
             raise AttributeError(f"'{self.__class__.__name__}' object has no attribute '{name}'")
         return lambda *arguments, **named: getattr(self.to_builtin(), name)(*arguments, **named)
 
-    __iter__, __reversed__, __or__, __ror__ = map(
-        _operator, ("__iter__", "__reversed__", "__or__", "__ror__")
-    )
+    __reversed__, __or__, __ror__ = map(_operator, ("__reversed__", "__or__", "__ror__"))
     __eq__, __lt__, __le__ = map(_operator, ("__eq__", "__lt__", "__le__"))
     __ne__, __gt__, __ge__ = map(_operator, ("__ne__", "__gt__", "__ge__"))
     __add__, __sub__, __and__ = map(_operator, ("__add__", "__sub__", "__and__"))
@@ -218,6 +213,10 @@ class TrackedDict(NotAValue):
 
     def __repr__(self) -> str:
         return f"<dict {self._collection}>" if current_run() is None else repr(self.to_builtin())
+
+
+def _get_factory(mapping: object) -> Any:
+    return mapping.default_factory if isinstance(mapping, defaultdict) else None
 
 
 def _identify_factory(factory: Any) -> object:

@@ -1,4 +1,4 @@
-"""Python's aliasing semantics for the containers and counters that variables hold during one run of a method.
+"""The objects that variables hold during one run of a method, with Python's aliasing.
 
     old = s.votes
     s.votes = set()        `old` must still have the former members
@@ -10,33 +10,33 @@ A state has only values, so writing to it at each assignment would get both case
 assignment only *binds* the variable to another object, in the run's `Bindings`. When the method has returned,
 `Bindings.commit` writes the final content of each such object to the state.
 
-At first, such a variable holds a *tracked* object, which forwards its methods to the state. A built-in
-container that the method assigns, like `new`, is *borrowed*. Every held container has the attribute
-`builtin`, which is the `BorrowedContainer` behind it, or None. A counter lacks this attribute.
+A set, list, dict or table variable at first holds a *proxy*, which forwards its methods to the state. A
+built-in container that the method assigns, like `new`, is *borrowed*: it may be a global, so its changes are
+undone when the run ends. Any other variable, and any item or entry, holds the objects that the codec thaws.
 
-An *owner* is the model or node that has a variable. A *table* is a variable with one entry for each of some
-fixed keys, such as `s.acks[peer]`. A *counter* is an immutable object that stands for a number in the state.
-A dict variable is *buffered*: even its changes in place reach the state only at the commit.
-
-The variables and the run drive `Bindings`. For the example above:
-
-1. The first read of `s.votes` calls `get`, which creates the tracked object. That is `old`.
-2. Each assignment calls `set`. The state is unchanged, so `old` still reads the former members. `set` also
-   saves a copy of the assigned container.
-3. When the method has returned, the run calls `commit`, which writes the content of `new`, with `peer`.
-4. Finally, also after an error, the run calls `restore`, which resets `new` to the saved copy.
+A container may end up in two places, and the next state then has two copies. The commit reports that to the
+layout's `Sharing`, with the containers that were changed, which finds out whether it can matter.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Hashable, Iterable
-from itertools import chain
-from typing import Any, NamedTuple, Protocol, Self
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, Self
 
+from dscheck._engine import Heap, encode_key
 from dscheck.checker.notation.bytecode import is_augmented_assignment
+from dscheck.checker.notation.key_order import current_variation
 from dscheck.checker.notation.values import format_value
-from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+    from dscheck.checker.notation.run import Collection, Place, Run
+
+UNCHANGED, DEFAULTS_ADDED, CHANGED = range(3)
+"""What a run has done to the containers of a model. Reading a `defaultdict` adds a default."""
+
+Write = Callable[[], None]
 
 
 class BorrowedContainer:
@@ -56,7 +56,7 @@ class BorrowedContainer:
 class UnwrappedContainer(BorrowedContainer):
     """A borrowed list, deque or dict. Reading its variable returns the built-in container itself.
 
-    So it has no tracked wrapper, and it takes the wrapper's role in `Bindings`.
+    So it has no proxy, and it takes the proxy's role in `Bindings`.
     """
 
     @property
@@ -76,7 +76,9 @@ def apply_reflected(container: Any, result: Any) -> Any:
 
     Only the operator's special method may call this function, because the model's code must be two frames up.
     """
-    if type(container) is not set or not is_augmented_assignment(sys._getframe(2)):
+    if type(container) is frozenset:
+        return frozenset(result)
+    if not issubclass(type(container), set) or not is_augmented_assignment(sys._getframe(2)):
         return result
     container.clear()
     container.update(result)
@@ -87,13 +89,16 @@ class Holder(Protocol):
     """A variable that holds a mutable object, or one for each key."""
 
     name: str
-    is_buffered: bool
-    """Whether a change of its object reaches the state only through `prepare_write`."""
+
+    def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any: ...
 
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
         """Return the objects nested in `held` (a table's entries), each with its target."""
 
-    def prepare_write(self, owner: Any, held: Any, key: Hashable) -> Callable[[], None]:
+    def is_buffered(self, owner: Any, key: Hashable) -> bool:
+        """Return whether the changes of its own proxy reach the state only through `prepare_write`."""
+
+    def prepare_write(self, owner: Any, held: Any, key: Hashable) -> Write:
         """Read the object's final content, and return a function that writes it to the state."""
 
 
@@ -106,8 +111,12 @@ class Target(NamedTuple):
     identity: Hashable = None
     """The result of `values.key` for the key, which distinguishes 1 from True."""
 
+    @property
+    def name(self) -> str:
+        return self.variable.name
+
     def __str__(self) -> str:
-        name = f"{self.owner}.{self.variable.name}"
+        name = f"{self.owner}.{self.name}"
         return name if self.identity is None else f"{name}[{format_value(self.key)}]"
 
 
@@ -116,27 +125,40 @@ class Bindings:
 
     def __init__(self) -> None:
         self._original: dict[Target, Any] = {}
-        """The tracked object that each target had before any assignment, if the run has read it."""
+        """The proxy that each target had before any assignment, if the run has read it."""
         self._current: dict[Target, Any] = {}
         self.find: Callable[[Any], Any] = self._current.get
         """Returns the object bound to a target, or to the equal tuple; None before its first use."""
+        self.values: dict[Place, Any] = {}
+        """The objects with containers that plain variables hold."""
+        self.real: dict[Target, Any] = {}
+        """The built-in containers that variables hold instead of proxies; see real_objects.py."""
+        self.buffers: dict[Any, Any] = {}
+        """The pending changes of dict and list variables, which add these entries themselves."""
+        self.commit_links: dict[Layout, Callable[[], Write]] = {}
+        """For a model that keeps sharing, once it is loaded: the function that prepares its write."""
+        self.changes: dict[Layout, int] = {}
+        """DEFAULTS_ADDED or CHANGED, for each model whose containers the run has changed or assigned."""
+        self._changed_proxies: dict[Place | Collection | Target, None] = {}
         self._borrowed: dict[int, BorrowedContainer] = {}
         """The assigned built-in containers, each with its content at its first assignment."""
-        self.buffers: dict[Any, Any] = {}
-        """The pending changes of each dict variable in use. The dict variables add these entries themselves.
-        """
-        self.claims: dict[tuple[int, int], tuple[object, Any]] = {}
-        """For `claim`: (holder, object) for each mutable object that a variable or entry holds.
-
-        The key is the id of the owner's `layout`, which identifies its model, and the id of the object.
-        """
-        self.checks: list[Callable[[], None]] = []
-        """Tests that other modules add during the run. They may raise ModelError, and precede the commit."""
+        self._heaps: dict[Layout, Heap] = {}
+        self._adopted = 0
+        """The number of proxies in `_original` that the heaps know."""
+        self.merge: Callable[[Any], Any] | None = None
+        """In the audit of `is`: a function that may replace a thawed container by an equal one."""
+        if (variation := current_variation.get()) is not None and variation.varies_identity:
+            self.merge = variation.create_merge(encode_key)
 
     @property
     def has_containers(self) -> bool:
-        """Whether any variable other than a counter is in use."""
-        return bool(self.buffers) or any(hasattr(held, "builtin") for held in self._current.values())
+        """Whether the run has thawed a value, or has got a proxy."""
+        return bool(self._heaps or self._current)
+
+    @property
+    def has_proxies(self) -> bool:
+        """Whether the method may have got a proxy."""
+        return any(not target.owner.layout.precision.has_real_objects for target in self._current)
 
     def get(self, target: Target, make: Callable[[], Any]) -> Any:
         """Return the object bound to a target; `make` creates it at the first use."""
@@ -145,65 +167,104 @@ class Bindings:
         return self._current[target]
 
     def set(self, target: Target, value: Any) -> None:
-        self._current[target] = value
-        self.borrow(value)
+        if value is not self._current.get(target):  # as in `s.votes |= ...`
+            self._current[target] = value
+            self.changes[target.owner.layout] = CHANGED
+            self.borrow(value)
 
     def borrow(self, value: Any) -> None:
         """Save the content of an assigned built-in container, for `restore`."""
         if isinstance(builtin := getattr(value, "builtin", None), BorrowedContainer):
             self._borrowed.setdefault(id(builtin.container), builtin)
 
-    def commit(self) -> None:
-        """Write all assignments to the state. All are read before any is written, since they may be swaps."""
-        for check in self.checks:
-            check()
-        if not self._current:
+    def note_change(self, container: Place | Collection | Target, change: int = CHANGED) -> None:
+        """Note that the method changes the container of a variable through its proxy."""
+        self._changed_proxies[container] = None
+        if self.changes.get(layout := container.owner.layout) != CHANGED:
+            self.changes[layout] = change
+
+    def open_heap(self, layout: Layout) -> Heap:
+        """Return the heap that keeps track of the run's containers in one model."""
+        if (heap := self._heaps.get(layout)) is None:
+            heap = self._heaps[layout] = Heap(layout.sharing, self.merge)
+        return heap
+
+    def adopt_proxies(self) -> None:
+        """Report where the proxies that the run has read so far come from."""
+        for target, proxy in list(self._original.items())[self._adopted :]:
+            if hasattr(proxy, "builtin"):  # a counter is immutable
+                layout = target.owner.layout
+                self.open_heap(layout).adopt(proxy, layout.find_site(target))
+        self._adopted = len(self._original)
+
+    def report_changes(self) -> None:
+        """Report the containers that the method has changed. Call it however the method has ended."""
+        for container in self._changed_proxies:
+            layout = container.owner.layout
+            layout.sharing.note_changed(layout.find_site(container))
+        for layout, heap in self._heaps.items():
+            if change := heap.compare():
+                self.changes[layout] = max(change, self.changes.get(layout, UNCHANGED))
+
+    def commit(self, run: Run) -> None:
+        """Write all objects to the state. All are read before any is written, since they may be swaps."""
+        if not self.changes:
             return
-        rebound = self._rebound()
-        if not rebound:
-            return
-        # Assigning a table also rebinds each of its entries.
-        parts = [target.variable.parts(target.owner, held) for target, held in rebound]
-        self._current |= dict(chain.from_iterable(parts))
-        for target, held in self._current.items():
-            if hasattr(held, "builtin"):  # counters are immutable
-                self.claim(target, held)
-        writes = [
-            target.variable.prepare_write(target.owner, held, target.key) for target, held in self._rebound()
-        ]
+        layouts = {
+            layout
+            for layout, change in self.changes.items()
+            if change == CHANGED or not run.is_read_only(layout)
+        }
+        for target, container in self.real.items():
+            self._current[target] = target.variable.coerce(target.owner, container)
+        writes = list(self._prepare_writes(run, layouts))
+        writes += [prepare() for layout, prepare in self.commit_links.items() if layout in layouts]
         for write in writes:
             write()
 
-    def _rebound(self) -> list[tuple[Target, Any]]:
-        """Return the targets whose objects must be written to the state, with those objects.
+    def _prepare_writes(self, run: Run, layouts: Iterable[Layout]) -> Iterator[Write]:
+        rebound = {target: held for target, held in self._current.items() if self._is_rebound(target, held)}
+        if not (rebound or self.buffers or self.values):
+            return  # the proxies have forwarded all changes
+        # Assigning a table also rebinds each of its entries. Its former proxy keeps the former ones.
+        entries = dict(
+            part for target, held in rebound.items() for part in target.variable.parts(target.owner, held)
+        )
+        tables = {(target.owner, target.name) for target in rebound if target.identity is None}
+        done: set[Any] = set()
+        # Freezing an object with a proxy in it reads that variable, which may bind further targets.
+        while len(done) < len(held := self._current | entries | self.values):
+            for holder in [holder for holder in held if holder not in done]:
+                done.add(holder)
+                if holder.owner.layout not in layouts:
+                    continue
+                if isinstance(holder, Target):
+                    yield from self._prepare_target(run, holder, held[holder])
+                elif (holder.owner, holder.name) not in tables:
+                    yield prepare_value(run, holder, held[holder])
 
-        An unbuffered target that still has its original tracked object is left out, since that object has
-        already forwarded its changes.
-        """
-        return [
-            (target, held)
-            for target, held in self._current.items()
-            if held is not self._original.get(target) or target.variable.is_buffered
-        ]
+    def _prepare_target(self, run: Run, target: Target, held: Any) -> Iterator[Write]:
+        if hasattr(held, "builtin"):
+            run.hold(held.builtin.container if held.builtin else held, target)
+        if self._is_rebound(target, held) or target.variable.is_buffered(target.owner, target.key):
+            yield target.variable.prepare_write(target.owner, held, target.key)
 
-    def restore(self) -> list[Any]:
-        """Undo all changes to the assigned built-in containers, and return these."""
+    def _is_rebound(self, target: Target, held: Any) -> bool:
+        return held is not self._original.get(target)
+
+    def restore(self) -> None:
+        """Undo all changes to the assigned built-in containers."""
         for builtin in self._borrowed.values():
             builtin.restore()
-        return [builtin.container for builtin in self._borrowed.values()]
 
-    def claim(self, holder: Any, held: Any) -> None:
-        """Note that a variable or entry holds an object, and raise ModelError if another one holds it too.
+    def check_sharing(self) -> None:
+        """Raise `NeedsPrecision` if a container that may be shared was changed, in this run or another."""
+        for layout in self.changes:
+            layout.check_sharing()
 
-        After ``a.votes = b.votes``, Python would change both together, which a state cannot represent.
-        """
-        builtin = getattr(held, "builtin", None)
-        container = builtin.container if builtin else held
-        identity = id(holder.owner.layout), id(container)
-        if identity in self.claims:
-            other, _ = self.claims[identity]
-            raise ModelError(
-                f"{holder} and {other} refer to the same object, so changing one would change both; "
-                "assign a copy, such as set(...), list(...), dict(...), or deepcopy(...) if it is nested"
-            )
-        self.claims[identity] = holder, container
+
+def prepare_value(run: Run, place: Place, held: Any) -> Write:
+    """Freeze the object that a plain variable holds, and return a function that writes it if it differs."""
+    value = run.freeze(held, place)
+    is_same = value == run.read(place)
+    return lambda: None if is_same else run.write(place, value)

@@ -19,7 +19,7 @@ An object's *parts* are its attributes and its *content*, which is whatever else
 tuple, or the text of a string. *Slots* are those of `__slots__`. A *record* is an object that has only
 attributes, such as a frozen dataclass.
 
-The base classes of nodes, their copies and frozen containers are defined here, so that values.py can
+The base classes of nodes, their copies and hashable containers are defined here, so that values.py can
 recognise them without importing their modules.
 """
 
@@ -38,7 +38,9 @@ from types import (
     MemberDescriptorType,
     NotImplementedType,
 )
-from typing import Any, ClassVar, Self
+from typing import Any, Self
+
+from dscheck._engine import Packed, freeze
 
 
 class ComparedByIdentity:
@@ -58,10 +60,7 @@ class Ranked(ComparedByIdentity):
 
 
 class FrozenContainer:
-    """A read-only dict, list, deque or set, which stands for a mutable one in a state."""
-
-    _builtin_class: ClassVar[type[Any]]
-    """The mutable class that it stands for, such as `dict`."""
+    """A read-only, hashable dict, list or set."""
 
     def _content(self) -> Hashable:
         """Return everything that distinguishes it from others of its class, as a plain value."""
@@ -80,6 +79,10 @@ class NodeCopy:
 
     def __init_subclass__(cls) -> None:
         """Skip the checks of a node class, which the original class has passed."""
+
+    def _resolve(self) -> Ranked:
+        """Return the node, which a state stores instead of this copy."""
+        raise NotImplementedError
 
     def __eq__(self, other: object) -> bool:
         return self._original is (other._original if isinstance(other, NodeCopy) else other)
@@ -246,6 +249,9 @@ def rebuild(value: Any, replace: Callable[[Any], Any], *, copies_all: bool = Fal
         before = value._content()
         content = rebuild(before, replace, copies_all=copies_all)
         return replace(value if content is before else value._create(content))
+    if cls is Packed:
+        thawed = value.thaw_with(lambda part: rebuild(part, replace, copies_all=copies_all))
+        return freeze(thawed, keeps_sharing=True)
     if not is_rebuilt(value):
         return replace(value)
     info = inspect_type(cls)

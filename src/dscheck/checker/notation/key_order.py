@@ -1,127 +1,127 @@
-"""The order in which a method finds the keys of a dict: sorted, except in a test of whether that matters.
+"""The order of a dict's keys, where a state does not record it.
 
-Two dicts with the same entries are one state, so a state does not have their order of insertion. A method
-such as ``next(iter(self.waiting))`` may therefore do something else than in plain Python. To detect that, an
-*audit* repeats some runs of the method with other orders, and compares the outcomes:
+Equal dicts are one state. So a method finds the keys in an order that stands for all others:
 
->>> arrange(["a", "b", "c"], "waiting")
-['a', 'b', 'c']
->>> with reordered_dicts(KeyOrder(shift=1, is_reversed=False)):
-...     arrange(["a", "b", "c"], "waiting")
-['b', 'c', 'a']
+    a dict variable                    its declared keys, and then the others in canonical order
+    a dict inside a value or message   the order in which the search first met an equal value (`KeyOrders`)
 
-A *run* is one execution of a method. The parts work together as follows:
+That gives Python's result unless the method depends on the order. To find out, the audit
+(rules/audits/dict_order.py) repeats its runs under a `Variation`, which selects other orders:
 
-1. A dict passes its items through `arrange`. If there are several, `note_use` adds the dict's name to the
-   run's `sorted_dicts`, and the model's instruction that got them, the *site*, to the run's `order_sites`.
-2. After the run, the audit calls `OrderSampler.count_run`. The audits of `explore` and `follow` are
-   subclasses of that class.
-3. If the run is in the sample, the audit repeats it within `reordered_dicts`, using `OTHER_ORDERS`.
+>>> with varying(Variation({"waiting": 1})) as variation:
+...     variation.permute(["a", "b", "c"], "waiting", "Queue.waiting")
+['c', 'b', 'a']
 """
 
 from __future__ import annotations
 
-import sys
-from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final, NamedTuple, TypeVar
+from math import factorial
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from dscheck.checker.notation.run import Run, current_run
-from dscheck.common.formatting import join_with_and
+if TYPE_CHECKING:
+    from dscheck._engine import Packed
+    from dscheck.checker.notation.precision import Precision
 
 T = TypeVar("T")
 
-IN_VALUE: Final = "a dict in a value"
-"""The name in warnings for a dict that is not a variable, but part of a message or record."""
+_MAX_VARIANTS: Final = 120
+"""The most orders that are kept for one value."""
+
+_MAX_PERMUTED: Final = 12
+"""More keys have too many orders to count."""
+
+IDENTITY: Final = "is"
+"""The label of the decisions whether two equal containers are one object."""
 
 
-class KeyOrder(NamedTuple):
-    """The sorted keys, rotated and then possibly reversed."""
+class KeyOrders:
+    """The orders in which one search has met the dicts of each value."""
 
-    shift: int
-    is_reversed: bool
+    def __init__(self, precision: Precision) -> None:
+        self.precision = precision
+        self._first: dict[bytes, Packed] = {}
+        self.variants: dict[Packed, list[Packed]] = {}
+        """For a value that stands for others: those others."""
+        self.reordered_tables: set[str] = set()
+        """The tables that were assigned a dict with their keys in another order."""
+        self.count = 0
+        """The number of variants."""
+        self.is_complete = True
+        """Whether `variants` has all of them."""
+
+    def represent(self, packed: Packed) -> Packed:
+        """Return the value that stands for all that differ from this one only in the order of keys."""
+        if not packed.has_order:
+            return packed
+        first = self._first.setdefault(packed.unordered_key(), packed)
+        if first != packed and packed not in (variants := self.variants.setdefault(first, [])):
+            if len(variants) < _MAX_VARIANTS:
+                variants.append(packed)
+                self.count += 1
+            else:
+                self.is_complete = False
+        return first
 
 
-OTHER_ORDERS: Final = (KeyOrder(0, True), *(KeyOrder(n, flag) for n in (1, 2) for flag in (False, True)))
-"""For up to three keys, these are all other orders."""
-_FIRST_SAMPLES: Final = 40
-"""The sample has this many first runs of each site, and ever fewer of its later runs."""
-_OWN_PACKAGES: Final = (__package__, "dscheck.checker.plain")
-"""Their frames are skipped, to find the instruction of the model that uses a dict."""
-_order: ContextVar[KeyOrder | None] = ContextVar("the order of the keys of dicts", default=None)
+class Decision(NamedTuple):
+    """A point at which a run could have found something else."""
+
+    label: str
+    """The variable or message class, or IDENTITY."""
+    count: int  # type: ignore[assignment]
+    """The number of alternatives. The first is what the search uses."""
+
+
+class Variation:
+    """Selects an alternative at each decision of some runs. `picks` has those that are not the first."""
+
+    def __init__(self, picks: Mapping[Hashable, int], *, varies_identity: bool = False) -> None:
+        self._picks, self.varies_identity = picks, varies_identity
+        self.decisions: dict[Hashable, Decision] = {}
+        """Those that the runs have met, in order, by where they are."""
+
+    def pick(self, where: Hashable, label: str, count: int) -> int:
+        if count < 2:
+            return 0
+        self.decisions.setdefault(where, Decision(label, count))
+        return self._picks.get(where, 0) % count
+
+    def permute(self, keys: Sequence[T], where: Hashable, label: str) -> list[T]:
+        """Return the keys in the selected order. The most telling ones come first: reversed, and rotated."""
+        count = len(keys) if len(keys) < 3 else factorial(min(len(keys), _MAX_PERMUTED)) + 1
+        index, rest = self.pick(where, label, count), list(keys)
+        if index < 3:
+            return [rest, rest[::-1], rest[1:] + rest[:1]][index]
+        # The lexicographic orders between the first and the last, which are among those three.
+        index, permuted = index - 2, []
+        while rest:
+            position, index = divmod(index, factorial(len(rest) - 1))
+            permuted.append(rest.pop(position))
+        return permuted
+
+    def create_merge(self, identify: Callable[[Any], Hashable]) -> Callable[[Any], Any]:
+        """Return a function for one run, which may replace a container by an equal one that it has seen."""
+        seen: dict[Hashable, list[Any]] = {}
+
+        def merge(container: Any) -> Any:
+            earlier = seen.setdefault(identity := identify(container), [])
+            earlier.append(container)
+            return earlier[self.pick((identity, len(earlier)), IDENTITY, len(earlier)) - 1]
+
+        return merge
+
+
+current_variation: ContextVar[Variation | None] = ContextVar("the variation of runs", default=None)
 
 
 @contextmanager
-def reordered_dicts(order: KeyOrder) -> Iterator[None]:
-    """Let the runs in this block find the keys in another order."""
-    token = _order.set(order)
+def varying(variation: Variation) -> Iterator[Variation]:
+    """Apply a variation to the runs in this block."""
+    token = current_variation.set(variation)
     try:
-        yield
+        yield variation
     finally:
-        _order.reset(token)
-
-
-def note_use(name: str) -> None:
-    """Note in the current run that the model's code gets several keys of the dict `name`, and where."""
-    if (run := current_run()) is not None:
-        frame = sys._getframe(1)
-        while frame.f_back is not None and frame.f_globals.get("__package__") in _OWN_PACKAGES:
-            frame = frame.f_back
-        run.note_sorted_dict(name, (frame.f_code, frame.f_lasti))
-
-
-def arrange(items: list[T], name: str) -> list[T]:
-    """Return the sorted items of the dict `name` as the current run finds them, and note that use."""
-    if len(items) < 2:
-        return items
-    note_use(name)
-    if (order := _order.get()) is None:
-        return items
-    shift = order.shift % len(items)
-    rotated = items[shift:] + items[:shift]
-    return rotated[::-1] if order.is_reversed else rotated
-
-
-class OrderSampler:
-    """Selects the runs that an audit repeats with other orders."""
-
-    def __init__(self) -> None:
-        self.dicts: set[str] = set()
-        """The names of all dicts from which a run has got several keys in sorted order."""
-        self._counts: Counter[Hashable] = Counter()
-        """The number of runs so far for each instruction of the model that has got several keys."""
-
-    def count_run(self, run: Run) -> bool:
-        """Count a run for each instruction that got several keys; return whether it is in the sample."""
-        self.dicts |= run.sorted_dicts
-        self._counts.update(run.order_sites)
-        return any(_is_sampled(self._counts[site]) for site in run.order_sites)
-
-    def describe_assumption(self) -> Iterator[str]:
-        """Yield the assumption that the verdict depends on, if any run has got several keys."""
-        if self.dicts:
-            yield f"the keys of {join_with_and(sorted(self.dicts))} are in sorted order"
-
-
-def _is_sampled(count: int) -> bool:
-    return count <= _FIRST_SAMPLES or is_in_sparse_sample(count)
-
-
-def is_in_sparse_sample(count: int) -> bool:
-    """Select two numbers for each doubling: the powers of two, and three times each.
-
-    >>> [count for count in range(1, 33) if is_in_sparse_sample(count)]
-    [1, 2, 3, 4, 6, 8, 12, 16, 24, 32]
-    """
-    lowest_bit = count & -count
-    return count in (lowest_bit, 3 * lowest_bit)
-
-
-def describe_order_dependence(method: str, dicts: Iterable[str]) -> str:
-    return (
-        f"{method} depends on the order of the keys in {' or '.join(sorted(dicts))}, which are sorted at the "
-        "start of each step; use an OrderedDict for the order of insertion, choose(...) for any order, or "
-        "sorted(...) if that is the order that you mean"
-    )
+        current_variation.reset(token)

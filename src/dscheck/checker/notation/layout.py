@@ -10,7 +10,8 @@ With the servers s1 and s2, these variables of `Server` give s1 the following pl
 
 A set or dict as a whole is a `Collection`. The *universe* of a set lists all its possible members; an open
 set has none, because its annotation is not a finite type. Faults have places too: the remaining budgets,
-whether each node is up, and the current partition.
+whether each node is up, and the current partition. A higher precision (precision.py) adds places for the
+order of a table's keys, and for the containers that variables share.
 
 setup.py creates the `Layout`, and the variables look up their places in it on every access.
 
@@ -28,16 +29,22 @@ Further terms:
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections import OrderedDict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from threading import RLock
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast, get_args
 
+from dscheck._engine import Sharing
 from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import annotation_of, resolve
+from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, requested
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
-from dscheck.checker.notation.run import Collection, Place
+from dscheck.checker.notation.run import Collection, Place, name_holder
 from dscheck.checker.notation.tables import DICT_ADVICE
 from dscheck.checker.notation.variables import (
     DictVariable,
@@ -49,7 +56,6 @@ from dscheck.checker.notation.variables import (
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
 
 N = TypeVar("N", bound=Node)
@@ -62,6 +68,8 @@ class InitialState(NamedTuple):
     """The values that differ from the declared initial values."""
     sent: tuple[Message, ...] = ()
     """The messages in flight, in the order of sending."""
+    orders: tuple[tuple[Collection, tuple[Any, ...]], ...] = ()
+    """The order of the keys in each dict variable that `setup` has changed."""
 
 
 class Layout:
@@ -73,6 +81,17 @@ class Layout:
         """In order of creation."""
         self.domains = domains
         """The values of each declared domain."""
+        self.precision = requested.get()
+        self.sharing = Sharing()
+        """What all runs so far have shown about shared containers."""
+        self.links: Place | None = None
+        """Holds the variables that share containers; exists only if the precision keeps sharing."""
+        self.table_orders: dict[tuple[Any, str], Place] = {}
+        """For the tables that keep the order of their keys, by owner and name: the place that holds it."""
+        self.reordered_in_setup: set[str] = set()
+        """The other tables to which `setup` assigns a dict with the keys in another order."""
+        self.has_sealed_members = False
+        """Whether a set or dict has had a message with containers as a member."""
         self.budgets: dict[str, Place] = {}
         """The place of the remaining budget, for each kind of fault."""
         self.up: dict[Node, Place] = {}
@@ -89,7 +108,7 @@ class Layout:
         self.lock = RLock()
         """Held while a method of the model runs.
 
-        Some runs put plain values in place of the nodes' attributes, which another thread must not see.
+        Direct runs replace some attributes of the nodes, which another thread must not see.
         """
         self._present = frozenset(nodes)
         # Three indexes of the places, which differ in how they compare a table's key or a set's element.
@@ -98,7 +117,9 @@ class Layout:
         self._identical: dict[tuple[int, str, int], Place] = {}  # keyed by ids, which are cheap to hash
         self._collections: dict[Place, Collection] = {}
         self._keys: dict[tuple[Any, str], tuple[Any, ...]] = {}  # of each table, by its owner and name
-        self._fault_defaults: dict[Place, Any] = {}  # for the fault places, which are not variables
+        self._builtin_defaults: dict[Place, Any] = {}  # for the places that are not variables
+        self._whole_places: dict[tuple[Any, str], Place] = {}  # of the tables, by owner and name
+        self._sites: dict[Any, int] = {}
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
@@ -140,6 +161,58 @@ class Layout:
         """Return the keys of a table."""
         return self._keys[owner, name]
 
+    def whole_place(self, target: Target) -> Place:
+        """Return the place that stands for a whole variable, even a table."""
+        owner, name = target.owner, target.name
+        if not isinstance(target.variable, TableVariable):
+            return self.place(owner, name)
+        return self._whole_places.setdefault((owner, name), Place(owner, name))
+
+    def find_site(self, holder: Place | Collection | Target, child: Hashable = ...) -> int:
+        """Return the site, in `sharing`, of a variable or table entry, or of its item or entry `child`."""
+        if (site := self._sites.get(holder)) is None:
+            site = self.sharing.root(name_holder(holder))
+            site = self._sites[holder] = site if holder.key is None else self.sharing.entry(site, holder.key)
+        return site if child is ... else self.sharing.entry(site, child)
+
+    def find_tuple_site(self, targets: tuple[Target, ...]) -> int:
+        """Return the site of a tuple with the objects of these variables."""
+        if targets not in self._sites:
+            self._sites[targets] = self.sharing.add_tuple(list(map(self.find_site, targets)))
+        return self._sites[targets]
+
+    def check_sharing(self) -> None:
+        """Raise if a run may have changed a container in a way that Python would show elsewhere too.
+
+        Raises:
+            NeedsPrecision: States can record that, but these do not.
+            ModelError: They cannot.
+        """
+        for reason, first, second, changed in self.sharing.conflicts:
+            if reason == "global":
+                raise ModelError(
+                    f"a step stores a global or a default argument in {first}, and {changed} is changed in "
+                    "place, which would change that object too; store a copy, such as deepcopy(...)"
+                )
+            if reason == "cached":
+                raise ModelError(
+                    f"the record in {first} has a cached_property, and {changed} is changed in place, which "
+                    "would leave the cached result outdated; write @property"
+                )
+            if reason == "shared" and not self.precision.keeps_sharing:
+                holders = f"two of {first}" if first == second else f"{first} and {second}"
+                raise NeedsPrecision(
+                    f"{holders} refer to one object, and {changed} is changed in place, which would change "
+                    "both; store a copy, such as deepcopy(...)",
+                    Precision(keeps_sharing=True),
+                )
+
+    def describe_copies(self) -> Iterator[str]:
+        """Yield the assumption that a variable gets a copy of a global, if it is changed afterwards."""
+        for reason, variable, _, _ in self.sharing.conflicts:
+            if reason == "assigned global":
+                yield f"{variable} gets a copy of the global that is assigned to it (Python would share it)"
+
     def member_place(self, collection: Collection, element: Hashable) -> Place:
         """Return the place of an element or key. In an open set or dict, it is created at the first use.
 
@@ -150,9 +223,11 @@ class Layout:
         if place := self._places.get((collection, values.key(element))):
             return place
         equal = self._equal.get((collection, element))
+        is_sealed = isinstance(element, Message) and vars(element).get("_packed") is not None
         if equal is None:
+            self.has_sealed_members |= is_sealed
             return self._add_member(collection, element)
-        if collection.universe is None:
+        if collection.universe is None and not is_sealed:  # equal messages may differ in the order of keys
             # Of 1 and True, a built-in set keeps the one added first. A state does not record that order.
             raise ModelError(
                 f"{collection}: {values.format_value(element)} equals {values.format_value(equal.key)} in "
@@ -178,25 +253,28 @@ class Layout:
 
     def default(self, place: Place) -> Any:
         """Return the declared initial value, to which a crash resets a volatile place."""
-        if place in self._fault_defaults:
-            return self._fault_defaults[place]
+        if place in self._builtin_defaults:
+            return self._builtin_defaults[place]
         return _variable_of(place).initial_at(place)
 
     def is_durable(self, target: Place | Collection) -> bool:
         """Return whether the place or set survives a crash of its node."""
-        return target in self._fault_defaults or _variable_of(target).durable
+        return target in self._builtin_defaults or _variable_of(target).durable
 
     # -- construction
 
     def _build_places(self) -> list[Place]:
         places = self._add_budgets()
         if "partition" in self.budgets:
-            self.partition = self._add_fault("partition", self.model, None)
+            self.partition = self._add_builtin("partition", self.model, None)
             places.append(self.partition)
+        if self.precision.keeps_sharing:
+            self.links = self._add_builtin("sharing", self.model, None)
+            places.append(self.links)
         places += self._add_variables(self.model)
         for node in self.nodes:
             if "restart" in self.budgets:
-                self.up[node] = self._add_fault("up", node, True)
+                self.up[node] = self._add_builtin("up", node, True)
                 places.append(self.up[node])
             places += self._add_variables(node)
         return places
@@ -205,12 +283,12 @@ class Layout:
         for name, variable in variables_of(type(self.model)).items():
             if isinstance(variable, FaultBudget):
                 self.budgets[variable.fault] = place = self._add(self.model, name)
-                self._fault_defaults[place] = self.model.params[name]
+                self._builtin_defaults[place] = self.model.params[name]
         return list(self.budgets.values())
 
-    def _add_fault(self, name: str, owner: Model | Node, default: Any) -> Place:
+    def _add_builtin(self, name: str, owner: Model | Node, default: Any) -> Place:
         place = Place(owner, name)
-        self._fault_defaults[place] = default
+        self._builtin_defaults[place] = default
         return place
 
     def _add_variables(self, owner: Model | Node) -> list[Place]:
@@ -226,12 +304,16 @@ class Layout:
         arguments = self._type_arguments(owner, name)
         if not isinstance(variable, TableVariable):
             return self._add_places(self._add(owner, name), variable, arguments)
-        self._keys[owner, name] = self._table_keys(owner, name)
+        keys = self._table_keys(owner, name)
+        self._keys[owner, name] = declared = tuple(variable.declared) or keys
         # For `dict[Server, set[int]]`, each entry is a `set[int]`, whose arguments are `(int,)`.
         entry_arguments = get_args(arguments[1]) if len(arguments) > 1 else ()
         places: list[Place] = []
-        for key in self._keys[owner, name]:
+        for key in keys:
             places += self._add_places(self._add(owner, name, key), variable.entry(key), entry_arguments)
+        if name_holder(Target(owner, variable)) in self.precision.ordered:
+            self.table_orders[owner, name] = self._add_builtin(f"{name} keys", owner, declared)
+            places.append(self.table_orders[owner, name])
         return places
 
     def _add_places(self, place: Place, variable: Variable, arguments: Sequence[Any]) -> Sequence[Place]:
@@ -245,7 +327,12 @@ class Layout:
         elements = universe(arguments[0], self) if is_annotated_set else None
         if elements is not None:
             _check_initial(f"{type(place.owner).__name__}.{place.name}", variable.initial, elements)
-        collection = Collection(place.owner, place.name, elements, place.key, variable.empty)
+        collection = Collection(place.owner, place.name, elements, place.key)
+        if (empty := variable.empty) is not None:
+            has_positions = isinstance(empty, OrderedDict) or self.precision.keeps_order(name_holder(place))
+            collection = replace(
+                collection, empty=empty, has_positions=has_positions, declared_keys=tuple(variable.initial)
+            )
         self._collections[place] = collection
         # An open set or a dict starts with places for its initial members only.
         members = values.in_order(variable.initial) if elements is None else elements
@@ -319,7 +406,7 @@ class DraftLayout(Layout):
         return self._add_budgets()
 
     def keys(self, owner: Any, name: str) -> tuple[Any, ...]:
-        return self._table_keys(owner, name)
+        return tuple(getattr(type(owner), name).declared) or self._table_keys(owner, name)
 
     def collection(self, owner: Any, name: str, key: Hashable = None) -> Collection:
         place = self.place(owner, name, key)

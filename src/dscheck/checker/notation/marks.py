@@ -23,9 +23,10 @@ from types import FrameType
 from typing import Any, Final, TypeVar
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.messages import suggest_keywords
+from dscheck.checker.notation.messages import suggest_keywords, unseal
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
 from dscheck.common.formatting import with_article
@@ -90,7 +91,10 @@ class Declared:
 
     def perform(self, model: object, *args: object) -> None:
         """Run an action, handler or refinement mapping in the current run; it must return None."""
-        check_returns_none(self, self.call(model, *args))
+        if self.kind == "receive":
+            node, received = args
+            args = node, tuple(map(unseal, received)) if type(received) is tuple else unseal(received)
+        check_returns_none(self, self.call(model, *map(unpack, args)))
 
     def call(self, model: object, *args: object) -> object:
         """Call the method in the current run, and return its result."""

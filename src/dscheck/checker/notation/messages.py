@@ -4,18 +4,25 @@
         term: int
 
 After `s1.send(s2, Vote(term=2))`, the message in flight is shown as `Vote(term=2) s1->s2`.
+
+A message with containers in its fields is *sealed* when it is sent: the network gets a copy that no method
+ever sees, and each method that receives or lists it gets a copy of that.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, fields
+from functools import cached_property
 from inspect import get_annotations
 from typing import Any, ClassVar, dataclass_transform
 
+from dscheck._engine import Packed, VariableBase
 from dscheck.checker.notation.annotations import capture_local_names
+from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.members import with_subclasses
+from dscheck.checker.notation.run import current_run
 from dscheck.checker.notation.values import CachedKey, format_value
-from dscheck.checker.notation.variables import Variable
 from dscheck.common.errors import ModelError
 
 
@@ -45,11 +52,11 @@ class Message(_Record, CachedKey):
         if anonymous is not None:
             cls._is_anonymous = anonymous
         # `_key` comes from `CachedKey`. It caches the hashable form by which the checker compares values.
-        if reserved := {"src", "dst", "_key"} & {*get_annotations(cls), *vars(cls)}:
+        if reserved := {"src", "dst", "_key", "_packed"} & {*get_annotations(cls), *vars(cls)}:
             name = min(reserved)
             raise ModelError(f"{cls.__name__}.{name}: `{name}` is reserved by Message; choose another name")
         for name, value in vars(cls).items():
-            if isinstance(value, Variable):  # as in `term: int = var(0)`
+            if isinstance(value, VariableBase):  # as in `term: int = var(0)`
                 raise ModelError(
                     f"{cls.__name__}.{name}: a message has fields, not variables; write `{name}: int`"
                 )
@@ -57,12 +64,62 @@ class Message(_Record, CachedKey):
             dataclass(frozen=True, kw_only=True, repr=False)(cls)
         except ValueError as error:  # a mutable default
             raise ModelError(f"{cls.__name__}: {error}; write a tuple or a frozenset instead") from error
+        if cls.__hash__ is not None:
+            cls.__hash__ = _ignore_containers(cls.__hash__)  # type: ignore[method-assign, assignment]
+
+    @cached_property
+    def _packed(self) -> Packed | None:
+        """If it is sealed: the value that it was thawed from."""
+        return None
 
     def __repr__(self) -> str:
         names = [field.name for field in fields(self) if field.name not in ("src", "dst")]
         arguments = ", ".join(f"{name}={format_value(getattr(self, name))}" for name in names)
         body = f"{type(self).__name__}({arguments})"
         return body if self.dst is None else f"{body} {format_route(self.src, self.dst)}"
+
+
+def _ignore_containers(hash_fields: Callable[[Any], int]) -> Callable[[Any], int]:
+    """Return a `__hash__` that also works if a field has a container, so that any message can be in a set."""
+
+    def hash_message(message: Message) -> int:
+        try:
+            return hash_fields(message)
+        except TypeError:
+            return hash((type(message).__name__, message.src, message.dst))
+
+    vars(hash_message)["_hash_fields"] = hash_fields
+    return hash_message
+
+
+def unwrap_hash(method: Any) -> Any:
+    """Return the `__hash__` that a message class was defined with, and any other method as it is."""
+    return getattr(method, "_hash_fields", method)
+
+
+def from_packed(packed: Packed) -> Any:
+    """Return the sealed message for a packed one."""
+    message = packed.thaw()
+    if packed != pack(message, type(message).__name__):  # it has one container in two places
+        vars(message)["_key"] = Packed, packed
+    vars(message)["_packed"] = packed
+    return message
+
+
+def seal(value: Any) -> Any:
+    """Return a sealed copy of a message with containers, and any other object as it is."""
+    if not isinstance(value, Message) or vars(value).get("_packed"):
+        return value
+    packed = pack(value, type(value).__name__, keeps_sharing=True)
+    return from_packed(packed) if type(packed) is Packed else value
+
+
+def unseal(value: Any) -> Any:
+    """Return a copy of a sealed message for the current run, and any other object as it is."""
+    if not isinstance(value, Message) or not (packed := vars(value).get("_packed")):
+        return value
+    run = current_run()
+    return (packed if run is None else run.vary(packed, packed, type(value))).thaw()
 
 
 def suggest_keywords(error: TypeError) -> None:

@@ -14,10 +14,11 @@ from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final, NamedTuple
 
+from dscheck._engine import Packed
 from dscheck.checker.notation.bytecode import is_starting_loop
-from dscheck.checker.notation.frozen import to_value
+from dscheck.checker.notation.codec import pack, unpack
 from dscheck.checker.notation.members import with_subclasses
-from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.messages import Message, unseal
 from dscheck.checker.notation.run import Run, require_run
 from dscheck.checker.notation.sets import ObservedSet
 from dscheck.checker.notation.values import format_value, key
@@ -81,10 +82,9 @@ class InFlight(ObservedSet):
                     f"{self!r}: {message_class.__name__} has no field `{name}`; it has "
                     f"{', '.join(field_names)}"
                 )
-        # `to_value` makes the values immutable, as they are in a stored message.
-        conditions = to_value(conditions, repr(self))
+        packed = pack(conditions, repr(self))  # the filter outlives the run, so it needs a copy
         classes = with_subclasses([message_class])
-        self._filters = [MessageFilter(cls, conditions, key(conditions)) for cls in classes]
+        self._filters = [MessageFilter(cls, unpack(packed), key(packed)) for cls in classes]
 
     @property
     def _run(self) -> Run:
@@ -102,7 +102,8 @@ class InFlight(ObservedSet):
             )
         if message._is_anonymous:
             message = replace(message, src=None)
-        message = to_value(message, repr(self))
+        if type(pack(message, repr(self))) is Packed:  # equal messages may differ in the order of their dicts
+            return message in self._messages(is_loop=False)
         is_selected = any(message_filter.matches(message) for message_filter in self._filters)
         return is_selected and run.is_in_flight(message)
 
@@ -119,7 +120,9 @@ class InFlight(ObservedSet):
         for message_filter in self._filters:
             run = self._run
             loop = run.open_loop(sys._getframe(1), None) if is_loop else None
-            yield from loop.messages(message_filter) if loop else run.list_in_flight(message_filter)
+            yield from map(
+                unseal, loop.messages(message_filter) if loop else run.list_in_flight(message_filter)
+            )
 
     def __len__(self) -> int:
         return sum(self._run.count_in_flight(message_filter) for message_filter in self._filters)

@@ -11,14 +11,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Self, cast
 
-from dscheck._engine import NodeBase
+from dscheck._engine import NodeBase, Packed
 from dscheck.checker.notation.annotations import capture_local_names
 from dscheck.checker.notation.constants import VariableOwner, check_names, freeze_class_constants
 from dscheck.checker.notation.copies import copy_node, restore_nodes
-from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.marks import mark_of
-from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.messages import Message, from_packed
 from dscheck.checker.notation.parameters import FaultBudget, Param
 from dscheck.checker.notation.run import require_run
 from dscheck.checker.notation.variables import variables_of
@@ -133,8 +132,8 @@ class Node(NodeBase, Ranked, VariableOwner):
         # A message class that is declared with `anonymous=True` records no sender.
         src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
-        # `to_value` makes frozen copies of the dicts in the fields, so that the message is immutable.
-        addressed = restore_nodes(to_value(addressed, context, copies_variables=True), type(m))
+        packed = run.pack(addressed, type(m), context)
+        addressed = from_packed(run.represent(packed, type(m))) if type(packed) is Packed else packed
         run.send(addressed)
         if not self._model.in_setup:  # the handlers are known only after `setup`
             self._model.handler(addressed)  # raises if there is no handler

@@ -13,7 +13,7 @@ from collections.abc import Hashable
 from dataclasses import dataclass
 
 from dscheck.checker.notation.copies import restore_nodes
-from dscheck.checker.notation.frozen import to_value
+from dscheck.checker.notation.hashable import to_hashable
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import require_run
 from dscheck.checker.notation.values import check_value, format_value, key
@@ -104,7 +104,7 @@ def invoke(process: Node, function: str, argument: Hashable = None, *, on: Hasha
     context = f"invoke({process!r}, {function!r}, ...)"
     if not isinstance(function, str):
         raise ModelError(f'{context}: the function must be a string, as in invoke(c, "read")')
-    _record(Invoked(process, on, function, to_value(argument, context)), context)
+    _record(Invoked(process, on, function, to_hashable(argument, context)), context)
 
 
 def respond(process: Node, result: Hashable = None, *, on: Hashable = None) -> None:
@@ -113,7 +113,7 @@ def respond(process: Node, result: Hashable = None, *, on: Hashable = None) -> N
     `process`, `on` and the errors are as for `invoke`.
     """
     context = f"respond({process!r}, ...)"
-    _record(Responded(process, on, to_value(result, context)), context)
+    _record(Responded(process, on, to_hashable(result, context)), context)
 
 
 def abandon(process: Node, *, on: Hashable = None) -> None:

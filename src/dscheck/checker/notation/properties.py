@@ -37,6 +37,7 @@ from dscheck.checker.notation.run import Collection, Disabled, Place, Run, curre
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.operations import Event
@@ -375,14 +376,14 @@ class ReadOnly(Run):
     def _reject(self, attempt: str, advice: str) -> NoReturn:
         raise ModelError(f"{self.property} {attempt}, but a property must only read the state; {advice}")
 
-    def assign(self, target: Target, value: Any) -> None:
+    def is_read_only(self, layout: Layout) -> bool:
+        return True
+
+    def check_assignment(self, target: Target) -> None:
         self._reject(f"changes {target}", _CHANGE_ADVICE)
 
     def write(self, place: Place, value: Hashable) -> None:
         self._reject(f"assigns {place}", _CHANGE_ADVICE)
-
-    def write_default(self, place: Place, value: Hashable) -> None:
-        """Ignore the insertion by a `defaultdict`, so that a property can read a missing key."""
 
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
         self._reject(f"changes {place}", _CHANGE_ADVICE)

@@ -12,22 +12,39 @@ a variable with one entry for each value of its key's annotation. With the serve
 
 `universe` lists the values of nodes, enums, bool, Literal, declared domains, and their unions and tuples.
 `enumerate_range` also handles ranges and subsets. The `Layout` has what the model's `setup` has declared: the
-nodes, and the *domains*, which are types with a list of their values.
+nodes, and the *domains*, which are types with a list of their values. A parameter whose type cannot be
+listed gets its values from a log, so the type must be plain data (`is_plain_data`).
 """
 
 from __future__ import annotations
 
+from collections import Counter, OrderedDict, deque
 from collections.abc import Hashable
+from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
 from itertools import combinations, product
 from types import NoneType, UnionType
-from typing import TYPE_CHECKING, Annotated, Any, Literal, NewType, Union, get_args, get_origin
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    Final,
+    Literal,
+    NewType,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.nodes import Node
 
 if TYPE_CHECKING:
     from dscheck.checker.notation.layout import Layout
+
+DICTS: Final = (dict, OrderedDict, Counter)
+CONTAINERS: Final = (tuple, list, deque, set, frozenset, *DICTS)
 
 _MAX_POWERSET_ELEMENTS = 12
 """The size of the largest set whose subsets a parameter may range over."""
@@ -113,15 +130,34 @@ def unwrap(annotation: Any) -> Any:
     return unwrap(annotation.__value__) if hasattr(annotation, "__value__") else annotation
 
 
-def is_plain_data(annotation: Any, layout: Layout) -> bool:
-    """Return whether a type is finite, int, float or str, or a union, tuple, frozenset or dict of these."""
+def is_plain_data(annotation: Any, layout: Layout, outer: tuple[Any, ...] = ()) -> bool:
+    """Return whether a log can give the values of a type: whether it is finite, or a state can hold them.
+
+    `outer` has the records whose fields are being examined.
+    """
     if isinstance(annotation, range) or universe(annotation, layout) is not None:
         return True
     annotation = unwrap(annotation)
-    if get_origin(annotation) in (Union, UnionType, tuple, frozenset, dict):
-        parts = get_args(annotation)
-        return bool(parts) and all(part is ... or is_plain_data(part, layout) for part in parts)
-    return annotation in (int, float, str)
+    if (get_origin(annotation) or annotation) in (Union, UnionType, *CONTAINERS):
+        return all(
+            part in (..., Any, object) or is_plain_data(part, layout, outer) for part in get_args(annotation)
+        )
+    if not isinstance(annotation, type):
+        return False
+    if is_dataclass(annotation) or hasattr(annotation, "_fields"):
+        parts = () if annotation in outer else list_field_types(annotation).values()
+        return all(part is Any or is_plain_data(part, layout, (*outer, annotation)) for part in parts)
+    return annotation in (int, float, str, bytes) or values.is_valid_class(annotation)
+
+
+def list_field_types(cls: type) -> dict[str, Any]:
+    """Return the type of each field of a dataclass or NamedTuple; `Any` where it is not known."""
+    names = [field.name for field in fields(cls) if field.init] if is_dataclass(cls) else cls._fields  # type: ignore[attr-defined]
+    try:
+        types = get_type_hints(cls)
+    except NameError:
+        types = {}
+    return {name: types.get(name, Any) for name in names}
 
 
 def suggest_finite_type(annotation: Any) -> str:

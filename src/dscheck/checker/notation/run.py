@@ -15,10 +15,10 @@ What a run learns about the state is an *observation*. The search records each r
 its *footprint*, and reuses it in every state that gives the same observations. That is why the operations
 observe as little as possible. `setup`, `follow` and the tests have their own subclasses of `Run`.
 
-A run that records its footprint is *tracked*. So are the objects that stand for a set, list or dict variable
-in the model's code, such as `s.votes`: they forward their methods to the current run. A *table* is a variable
-with a fixed set of keys, such as one entry for each server. The *canonical order* is an order of all values
-that is the same in every process.
+A run that records its footprint is *tracked*. In it, *proxies* stand for the set, list and dict variables,
+such as `s.votes`, and forward their methods to the run. Containers inside a value are built-in objects, from
+`thaw`. A *table* is a variable with a fixed set of keys, such as one entry for each server. The *canonical
+order* is an order of all values that is the same in every process.
 """
 
 from __future__ import annotations
@@ -26,19 +26,26 @@ from __future__ import annotations
 import re
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
+from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
+from dscheck._engine import InvalidValue, Packed, freeze
+from dscheck.checker.notation.codec import Proxy, pack, unpack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
-from dscheck.checker.notation.values import format_value, is_value
+from dscheck.checker.notation.key_order import current_variation
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
+from dscheck.checker.notation.values import SCALARS, format_value, in_order, is_value
 from dscheck.common.errors import ControlFlow, HiddenState, ModelError
 
 if TYPE_CHECKING:
-    from dscheck.checker.notation.frozen import FrozenMapping
+    from dscheck.checker.notation.key_order import KeyOrders
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.network import MessageFilter
@@ -64,8 +71,18 @@ class Collection:
     """Every possible member in canonical order; None for an open set, which can hold any value."""
     key: Hashable = None
     """Its key if it is itself an entry of a table, as `s2` in `s1.acks[s2]`; otherwise None."""
-    empty: FrozenMapping | None = None
-    """None for a set. For a dict, whose members are its keys: the empty dict of its class."""
+    empty: dict[Any, Any] | None = None
+    """None for a set. For a dict, whose members are its keys: an empty dict of its class, for copying."""
+    has_positions: bool = False
+    """Whether it is a dict whose entries record the order of its keys."""
+    declared_keys: tuple[Any, ...] = ()
+    """The keys of a dict's initial value."""
+
+    def sort(self, members: Iterable[Any]) -> list[Any]:
+        """Return some keys in the order that stands for all: the declared ones, and then the others."""
+        present = set(members)
+        declared = [name for name in self.declared_keys if name in present]
+        return declared + in_order(present.difference(declared))
 
     @property
     def absent(self) -> Hashable:
@@ -110,6 +127,11 @@ def _format_name(target: Place | Collection, key: Hashable) -> str:
     return name if key is None else f"{name}[{format_value(key)}]"
 
 
+def name_holder(holder: Place | Collection | Target | type) -> str:
+    """Return the name of a message class, or that of a variable with its class: ``Server.log``."""
+    return holder.__name__ if isinstance(holder, type) else f"{type(holder.owner).__name__}.{holder.name}"
+
+
 class Loop(ABC):
     """A comprehension or `for` in the model's code that starts with a condition.
 
@@ -145,10 +167,6 @@ class Run(ABC):
     instead: they read the node's current values. After `s.term += 1`, reading `old.term` then sets
     `has_stale_copy`. A container may still change after it is fetched, so it is added to `shared_containers`,
     and tested with `has_changed` after the run. In both cases, the checkpoint cannot be resumed.
-
-    *The order of dicts.* A state does not keep a dict's order of insertion, so a method gets the keys sorted,
-    unlike in plain Python. Iterating over several keys calls `note_sorted_dict`. The checker repeats some
-    of these runs with other orders, and warns if the outcome differs.
     """
 
     bindings: Bindings
@@ -173,12 +191,14 @@ class Run(ABC):
     stored_copies: frozenset[str] = frozenset()
     """The names of the variables and message classes in which the method has stored a copy of a node."""
 
-    sorted_dicts: frozenset[str] = frozenset()
-    """The names of the dict variables from which the method has got several keys in sorted order."""
-
-    order_sites: frozenset[Hashable] = frozenset()
-    """The places in the model's code that got those keys, each as a code object and an instruction offset."""
-
+    codec_calls = 0
+    """How often it has thawed or frozen a value with containers."""
+    resolved_copies = 0
+    """How often the codec has replaced a copy of a node by the node."""
+    key_orders: KeyOrders | None = None
+    """The search's record of the orders of keys. If it is None, every dict keeps its order."""
+    has_met_order = False
+    """Whether the method has got a dict whose order the state may have lost."""
     has_stale_copy = False
     """Whether a live copy of a node may have given another value than a snapshot would."""
 
@@ -193,18 +213,134 @@ class Run(ABC):
         """Prepare for copies of nodes, which must not get into the state."""
         self.has_copies = True
 
-    def note_sorted_dict(self, name: str, site: Hashable) -> None:
-        """Note that the method gets several keys of a dict in sorted order."""
-        self.sorted_dicts |= {name}
-        self.order_sites |= {site}
+    def is_read_only(self, layout: Layout) -> bool:
+        """Return whether the run must not change the variables of this model."""
+        return False
 
-    def assign(self, target: Target, value: Any) -> None:
-        """Bind another container or counter to a variable."""
-        self.bindings.set(target, value)
+    def check_assignment(self, target: Target) -> None:  # noqa: B027 - most runs accept any
+        """Raise ModelError if the run must not bind another container or counter to this variable."""
 
     def is_value(self, place: Place, value: Any) -> bool:
         """Return whether an object is a valid immutable value, which can be written without conversion."""
         return is_value(value)
+
+    # -- containers. `child` is the key or index of an entry or item; it is `...` for the holder's own object.
+
+    def thaw(self, value: Any, holder: Place | Collection, child: Hashable = ...) -> Any:
+        """Return the object for a value of the state."""
+        if type(value) is not Packed:
+            return value
+        layout = holder.owner.layout
+        value = self.vary(value, (holder, child), holder)
+        self.codec_calls += 1
+        return self.bindings.open_heap(layout).thaw(value, layout.find_site(holder, child))
+
+    def thaw_entries(self, entries: dict[Any, Any], holder: Collection) -> None:
+        """Like `thaw`, for each value of a dict, in place."""
+        if not (packed := [item for item in entries.items() if type(item[1]) is Packed]):
+            return
+        layout, may_vary = holder.owner.layout, self.find_key_orders(holder) is not None
+        thaw, site = self.bindings.open_heap(layout).thaw, layout.find_site(holder)
+        self.codec_calls += len(packed)
+        for name, value in packed:
+            varied = self.vary(value, (holder, name), holder) if may_vary else value
+            entries[name] = thaw(varied, layout.sharing.entry(site, name))
+
+    def adopt(self, container: Any, holder: Place | Collection | Target, child: Hashable = ...) -> None:
+        """Note that a new built-in container stands for that of a variable or entry."""
+        layout = holder.owner.layout
+        self.bindings.open_heap(layout).adopt(container, layout.find_site(holder, child))
+
+    def hold(self, container: Any, holder: Target) -> None:
+        """Note that the next state has a container or proxy in this variable."""
+        layout = holder.owner.layout
+        self.bindings.adopt_proxies()
+        self.bindings.open_heap(layout).hold(container, layout.find_site(holder))
+
+    def freeze(
+        self, held: Any, holder: Place | Collection, child: Hashable = ..., context: object = None
+    ) -> Any:
+        """Return the value that the next state has for an object. An error names `context`, or the holder."""
+        if type(held) in SCALARS:
+            return held
+        value = self.pack(
+            held, holder, context
+        )  # this also reads the proxies in it, which the heap cannot do
+        if type(value) is not Packed:
+            return value
+        layout = holder.owner.layout
+        self.bindings.adopt_proxies()
+        self.codec_calls += 1
+        self.bindings.open_heap(layout).freeze(held, layout.find_site(holder, child))
+        return self.represent(value, holder)
+
+    def pack(self, held: Any, holder: Place | Collection | type, context: object = None) -> Any:
+        """Return a frozen copy of an object, which is to be stored in a variable or a class of messages."""
+        resolved = self.resolved_copies
+        value = pack(held, context or holder, keeps_sharing=isinstance(holder, type))
+        if self.resolved_copies > resolved:
+            self.stored_copies |= {name_holder(holder)}
+        return value
+
+    def snapshot(self, option: Any) -> Any:
+        """Return a chosen option as it is now, for traces. The method may go on to change it."""
+        if type(option) not in SCALARS and self.bindings.has_containers:
+            with suppress(InvalidValue):
+                return unpack(freeze(option))
+        return option
+
+    def find_key_orders(self, holder: Place | Collection | type) -> KeyOrders | None:
+        """Return the record of the orders that a variable or class of messages loses, if it loses any."""
+        orders = self.key_orders
+        return None if orders is None or orders.precision.keeps_order(name_holder(holder)) else orders
+
+    def represent(self, packed: Packed, holder: Place | Collection | type) -> Packed:
+        """Return the value that stands for this one, whatever the order of its dicts."""
+        orders = self.find_key_orders(holder) if packed.has_order else None
+        return packed if orders is None else orders.represent(packed)
+
+    def vary(self, packed: Packed, where: Hashable, holder: Place | Collection | type) -> Packed:
+        """Return a stored value, or in the audit of the order of keys one of those that it stands for."""
+        if not packed.has_order or (orders := self.find_key_orders(holder)) is None:
+            return packed
+        self.has_met_order = True
+        if (variation := current_variation.get()) is None:
+            return packed
+        variants: list[Packed] = [packed, *orders.variants.get(packed, [])]
+        return variants[variation.pick((type(self), where), name_holder(holder), len(variants))]
+
+    def arrange(self, keys: list[Any], holder: Place | Collection) -> list[Any]:
+        """Return the keys of a dict variable or table, or in the audit of their order a permutation."""
+        if len(keys) < 2 or self.key_orders is None:
+            return keys
+        self.has_met_order = True
+        variation = current_variation.get()
+        return (
+            keys if variation is None else variation.permute(keys, (type(self), holder), name_holder(holder))
+        )
+
+    def list_keys(self, collection: Collection) -> list[Any]:
+        """Return the keys of a dict whose entries have no positions, without reading their values."""
+        return self.arrange(collection.sort(self.members(collection)), collection)
+
+    def read_entries(self, collection: Collection) -> dict[Any, Any]:
+        """Return the entry of each key of a dict, in any order."""
+        find_place = collection.owner.layout.member_place
+        return {name: self.read(find_place(collection, name)) for name in self.members(collection)}
+
+    def reorder(self, holder: Collection, keys: list[Any]) -> None:  # noqa: B027 - most runs forget it
+        """Note the order of the keys that a dict variable has, after its entries were written."""
+
+    def note_reordered(self, table: Place) -> None:
+        """Note that a table was assigned a dict with its keys in another order, which it cannot store."""
+        label = name_holder(table)
+        if self.key_orders is None or self.key_orders.precision.keeps_all_orders:
+            raise NeedsPrecision(
+                f"{table} is assigned a dict with its keys in another order", Precision(frozenset([label]))
+            )
+        self.key_orders.reordered_tables.add(label)
+
+    # -- places
 
     @abstractmethod
     def read(self, place: Place) -> Any:
@@ -213,10 +349,6 @@ class Run(ABC):
     @abstractmethod
     def write(self, place: Place, value: Hashable) -> None:
         """Set `place` to `value`; this takes effect only if the run succeeds."""
-
-    def write_default(self, place: Place, value: Hashable) -> None:
-        """Write the entry that reading a `defaultdict` has inserted. A read-only run drops it."""
-        self.write(place, value)
 
     @abstractmethod
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
@@ -281,12 +413,9 @@ class Run(ABC):
 
 R = TypeVar("R", bound=Run)
 
-_DESCRIPTOR_ERROR = re.compile(r"descriptor '(?P<method>\w+)' for '(?P<kind>\w+)' .* 'Tracked\w+' object")
-"""The error of an unbound built-in method on a variable, as in ``set.union(*s.known.values())``."""
-_HEAPQ_ERROR = re.compile(r"_?heap\w{1,20}\(\) argument (1 )?must be list, not Tracked")
-"""The error of a `heapq` function that is given a list variable."""
-_JSON_ERROR = re.compile(r"Object of type (dict|defaultdict|Counter|OrderedDict|list) is not JSON")
-"""The error of `json.dumps` for an object that only imitates one of these classes."""
+_PROXY_ERROR = re.compile(r"\bTracked(Set|List|Deque|Dict|Table)\b|Object of type \w+ is not JSON")
+"""The error of a built-in function that is given a proxy, as in ``heapq.heappush(self.queue, job)``."""
+
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
@@ -324,33 +453,30 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
         return self._run
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        bindings = self._run.bindings
         try:
+            bindings.report_changes()
             if error is None:
-                self._run.bindings.commit()
-            elif isinstance(error, TypeError):
-                _explain_type_error(error)
+                bindings.commit(self._run)
+            elif isinstance(error, Exception) and bindings.has_proxies:
+                _check_proxy_error(error)
+            if not isinstance(error, KeyboardInterrupt | MemoryError):
+                bindings.check_sharing()
         finally:
-            self._run.bindings.restore()  # undo changes to assigned containers, which may be globals
+            bindings.restore()  # undo changes to assigned containers, which may be globals
             _current.reset(self._token)
 
 
-def _explain_type_error(error: TypeError) -> None:
-    """Raise ModelError if a built-in function has rejected a variable."""
-    if match := _DESCRIPTOR_ERROR.match(str(error)):
-        class_name, method = match["kind"], match["method"]
-        raise ModelError(
-            f"{class_name}.{method}(...) is given a variable of the model, which is not a built-in "
-            f"{class_name}; "
-            f"write {class_name}.{method}(*map({class_name}, ...)), or call the method of the variable itself"
-        ) from error
-    if _JSON_ERROR.match(str(error)):
-        raise ModelError(
-            "json needs built-in containers, and is given a variable; write deepcopy(...) around it"
-        ) from error
-    if _HEAPQ_ERROR.match(str(error)):
-        raise ModelError(
-            "heapq needs a built-in list, and is given a variable of the model; write "
-            "`heap = list(self.queue)`, call heapq on that, and assign `self.queue = heap`"
+def _check_proxy_error(error: Exception) -> None:
+    """Raise `NeedsPrecision` if a function has rejected a proxy, or has tried to construct one."""
+    receivers = (frame.f_locals.get("self") for frame, _ in walk_tb(error.__traceback__))
+    is_in_proxy = isinstance(error, AttributeError) and any(isinstance(one, Proxy) for one in receivers)
+    is_rejected = isinstance(error, TypeError | AttributeError) and _PROXY_ERROR.search(str(error))
+    if is_in_proxy or is_rejected or type(error).__name__ == "PicklingError":
+        raise NeedsPrecision(
+            f"a function needs a built-in container, and is given a variable of the model ({error}); "
+            "pass it a copy, and assign the copy afterwards",
+            Precision(has_real_objects=True),
         ) from error
 
 

@@ -1,11 +1,7 @@
-"""List and deque variables.
+"""The proxies of list and deque variables.
 
-The content of such a variable is one value of the state, an `Items`. Each method of the list is a function of
-that value, which gives a result and a new content:
-
->>> call, queue = MethodCall(list, "pop", (0,)), Items(("a", "b"))
->>> call.evaluate(queue), call.apply(queue)
-('a', ['b'])
+The content of such a variable is one value of the state, an `Items`, and each method of the list is a
+function of that value (items.py).
 
 The checker reuses a run of a model's method in all states that agree in what the run has *observed*. So a
 `TrackedSequence` does not read the content, but passes these functions to the current run. The run observes
@@ -13,95 +9,42 @@ only the result (`Run.view`), and changes the content without observing it (`Run
 Thus ``self.queue.append(x)`` observes nothing, ``self.queue[0]`` one item, and ``x in self.queue`` one bool.
 ``self.queue.pop(0)`` does both: it observes the first item, and removes it blindly.
 
-Terms:
-
-* A *value* is an immutable object that a state can hold. `values.key` gives its *identity*, which is equal
-  only for values that no model can distinguish: 1 and True have different ones.
-* A `Place` names the variable in the state.
-* `to_value` checks an object, and replaces the dicts in it by frozen copies. `store` does the same, and also
-  makes the run fail if such a dict changes afterwards.
-* `restore_nodes` replaces each snapshot of a node, from `copy(node)`, by the node itself.
-* A `Counter` is an int variable that has not been observed yet. Its `value` observes it.
+That works for immutable items. As soon as a call involves a container, the proxy *opens* an `ItemBuffer`,
+which reads the whole list, and forwards all further calls of the run to it.
 """
 
 from __future__ import annotations
 
 import sys
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, MutableSequence
+from collections.abc import Iterable, Iterator, MutableSequence
 from contextlib import suppress
-from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from copy import deepcopy
+from functools import lru_cache
 from itertools import islice
 from typing import Any, ClassVar, NamedTuple, Self, cast
 
+from dscheck._engine import Packed
 from dscheck.checker.notation import values
 from dscheck.checker.notation.bytecode import is_augmented_assignment
-from dscheck.checker.notation.copies import restore_nodes
+from dscheck.checker.notation.codec import Proxy, copy_constant, pack
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.notation.frozen import store, to_value
 from dscheck.checker.notation.held_objects import UnwrappedContainer
+from dscheck.checker.notation.item_buffer import ItemBuffer
+from dscheck.checker.notation.items import EMPTY, NEEDS_OBJECTS, Items, MethodCall, Raised, Slice, to_argument
 from dscheck.checker.notation.run import Place, current_run, require_run
-from dscheck.checker.notation.values import CachedKey, NotAValue
 from dscheck.common.errors import ModelError
 
 _BLIND_METHODS = ("append", "appendleft", "extend", "extendleft", "clear", "reverse")
 """Mutating methods whose result does not depend on the content, so that they observe nothing."""
-_STORING_METHODS = ("append", "appendleft", "insert", "__setitem__")
-"""Methods whose last argument becomes an item."""
+_STORING_METHODS = ("append", "appendleft", "insert", "__setitem__", "extend", "extendleft")
+"""Methods whose last argument is stored."""
 
 
-@dataclass(frozen=True)
-class Items(CachedKey):
-    """The content of a list or deque, as an immutable value."""
+class _Contents(NamedTuple):
+    """An argument of which a method uses only the items."""
 
-    items: tuple[Any, ...]
-
-    @cached_property
-    def _identities(self) -> tuple[Hashable, ...]:
-        """The `values.key` of each item."""
-        return tuple(map(values.key, self.items))
-
-    @cached_property
-    def _key(self) -> Hashable:
-        return Items, self._identities
-
-    def with_items(self, items: Iterable[Any]) -> Items:
-        """Return new Items. For an item that is also in `self`, the identity is not computed again."""
-        identities = dict(zip(map(id, self.items), self._identities, strict=True))
-        after = Items(tuple(items))
-        # This fills the cached property.
-        vars(after)["_identities"] = tuple(
-            identities.get(id(item)) or values.key(item) for item in after.items
-        )
-        return after
-
-    def __len__(self) -> int:
-        return len(self.items)
-
-    def __iter__(self) -> Iterator[Any]:
-        return iter(self.items)
-
-    def __repr__(self) -> str:
-        return f"[{', '.join(map(values.format_value, self.items))}]"
-
-
-_EMPTY = Items(())
-
-
-class _Slice(NamedTuple):
-    """A hashable slice; `slice` itself is unhashable before Python 3.12."""
-
-    start: Any
-    stop: Any
-    step: Any
-
-
-class _Raised(NamedTuple):
-    """An exception that a list method raised, as a value."""
-
-    error: type[Exception]
-    arguments: tuple[Hashable, ...]
+    iterable: Iterable[Any]
 
 
 class BorrowedSequence(UnwrappedContainer):
@@ -130,18 +73,16 @@ def _mutating_method(name: str) -> Any:
 def _comparison_method(name: str) -> Any:
     """Make a method that forwards to the built-in comparison `name`."""
     return lambda self, other: (
-        self._observe(name, self._to_items(other, is_stored=False))
-        if self._is_same_class(other)
-        else NotImplemented
+        self._observe(name, _Contents(other)) if self._is_same_class(other) else NotImplemented
     )
 
 
-class TrackedSequence(NotAValue, MutableSequence[Any]):
+class TrackedSequence(Proxy, MutableSequence[Any]):
     """A list or deque whose content is stored in the state."""
 
     builtin_class: ClassVar[type[Any]]
     """The built-in class that it imitates."""
-    builtin: ClassVar[None] = None
+    builtin = None
     """Whatever a variable holds has this attribute: its borrowed container, or None if the state has it."""
 
     def __init__(self, place: Place) -> None:
@@ -149,11 +90,17 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
 
     def to_builtin(self) -> Any:
         """Return the content as a new built-in list or deque; this observes all of it."""
-        return self.builtin_class(self.items())
+        run = require_run(self._place)
+        if self._place not in run.bindings.buffers and not (items := run.read(self._place)).has_packed:
+            return self.builtin_class(items)
+        return self.open().read_all().copy()
 
-    def items(self) -> Items:
-        """Return the content as a value; this observes all of it."""
-        return cast(Items, require_run(self._place).read(self._place))
+    def open(self) -> ItemBuffer:
+        """Return the current run's buffer for this variable."""
+        run = require_run(self._place)
+        if (buffer := run.bindings.buffers.get(self._place)) is None:
+            buffer = run.bindings.buffers[self._place] = ItemBuffer(run, self._place, self.builtin_class)
+        return cast(ItemBuffer, buffer)
 
     def replaced_by(self, value: Any) -> TrackedSequence | BorrowedSequence:
         """Return the object that the variable holds after `value` is assigned to it."""
@@ -164,6 +111,12 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
             )
         if isinstance(value, TrackedSequence):
             return value
+        if getattr(value, "maxlen", None) is not None:
+            raise ModelError(
+                f"{self._place} is declared as a deque without a maxlen, and cannot get one; declare it with "
+                "var(deque(maxlen=...))"
+            )
+        value = copy_constant(value)
         return BorrowedSequence(value if type(value) is self.builtin_class else self.builtin_class(value))
 
     def _is_same_class(self, other: Any) -> bool:
@@ -184,10 +137,10 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
     __delitem__ = _mutating_method("__delitem__")
 
     def __setitem__(self, index: Any, value: Any) -> None:
-        self._mutate("__setitem__", index, self._to_items(value) if isinstance(index, slice) else value)
+        self._mutate("__setitem__", index, _Contents(value) if isinstance(index, slice) else value)
 
     def __bool__(self) -> bool:
-        return bool(self._observe("__ne__", _EMPTY))  # observes less than the length would
+        return bool(self._observe("__ne__", _Contents(())))  # observes less than the length would
 
     def __iter__(self) -> Iterator[Any]:
         """Observe one item at a time, so that a loop that ends early does not depend on the rest."""
@@ -207,7 +160,7 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
 
     def extend(self, items: Iterable[Any]) -> None:
         """Append all items, without observing this list."""
-        self._mutate("extend", self._to_items(items))
+        self._mutate("extend", _Contents(items))
 
     def copy(self) -> Any:
         """Return a built-in copy."""
@@ -216,8 +169,8 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
     def __copy__(self) -> Any:
         return self.to_builtin()
 
-    def __deepcopy__(self, _: object) -> Any:
-        return self.to_builtin()
+    def __deepcopy__(self, memo: dict[int, Any]) -> Any:
+        return deepcopy(self.to_builtin(), memo)
 
     def __iadd__(self, items: Iterable[Any]) -> Self:  # type: ignore[misc]
         self.extend(items)
@@ -251,59 +204,67 @@ class TrackedSequence(NotAValue, MutableSequence[Any]):
         self.clear()
         self.extend(items)
 
-    def _to_items(self, iterable: Iterable[Any], *, is_stored: bool = True) -> Items:
-        """Convert an iterable argument to Items. `is_stored` is false if they are only compared."""
-        if isinstance(iterable, TrackedSequence):
-            return iterable.items()
-        return freeze_items(values.in_order(iterable), self._place, self._place if is_stored else None)
-
     def _observe(self, name: str, *arguments: Any) -> Any:
         """Call a reading method, observing only its result or exception."""
-        return self._observe_result(self._make_call(name, arguments))
-
-    def _observe_result(self, call: MethodCall) -> Any:
-        result = require_run(self._place).view(self._place, ("read", call.identity), call.evaluate)
-        return self._unwrap_result(result)
-
-    def _unwrap_result(self, result: Any) -> Any:
-        """Convert a stored result back: raise it or return it."""
-        if type(result) is _Raised:
-            raise result.error(*result.arguments)
-        return _thaw(result, self.builtin_class)
+        return self._call(name, arguments, is_mutating=False)
 
     def _mutate(self, name: str, *arguments: Any) -> Any:
         """Call a mutating method as a blind update, observing only its result or exception."""
-        # An argument that becomes an item is converted with `store`. If it is Items, it is the right side of
-        # a slice assignment, which `_to_items` has converted already.
-        if name in _STORING_METHODS and arguments and not isinstance(arguments[-1], Items):
-            item = store(_freeze_argument(arguments[-1]), self._place)
-            call = self._make_call(name, arguments[:-1], checked=(restore_nodes(item, self._place),))
-        else:
-            call = self._make_call(name, arguments)
-        if name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
-            result = self._unwrap_result(call.evaluate(_EMPTY))
-        else:
-            result = self._observe_result(call)
-        require_run(self._place).operate(self._place, call.identity, call.apply)
-        return result
+        return self._call(name, arguments, is_mutating=True)
 
-    def _make_call(self, name: str, arguments: tuple[Any, ...], checked: tuple[Any, ...] = ()) -> MethodCall:
-        """Return a call. `arguments` are converted to values; `checked` are values already, and come last."""
-        if {int}.issuperset(map(type, arguments + checked)):  # plain ints need no conversion
-            return _cached_call(self.builtin_class, name, *arguments, *checked)  # type: ignore[arg-type]
-        frozen = tuple(
-            # Items are already checked.
-            argument if isinstance(argument, Items) else restore_nodes(to_value(argument, self._place))
-            for argument in map(_freeze_argument, arguments)
-        )
-        return MethodCall(self.builtin_class, name, frozen + checked)
+    def _call(self, name: str, arguments: tuple[Any, ...], *, is_mutating: bool) -> Any:
+        run, place = require_run(self._place), self._place
+        if is_mutating:
+            run.bindings.note_change(place)
+        call: MethodCall | None
+        if {int}.issuperset(map(type, arguments)):  # plain ints need no conversion
+            call = _cached_call(self.builtin_class, name, *arguments)  # type: ignore[arg-type]
+        else:
+            arguments = tuple(map(self._read_argument, arguments))
+            call = self._make_call(name, arguments)
+        result: Any
+        if call is None or place in run.bindings.buffers:
+            result = NEEDS_OBJECTS
+        elif name in _BLIND_METHODS:  # any content gives the same result, or the same error for bad arguments
+            result = call.evaluate(EMPTY)
+        else:
+            result = run.view(place, ("read", call.identity), call.evaluate)
+        if call is None or result is NEEDS_OBJECTS:
+            return self.open().call(
+                name, *(to_argument(argument, self.builtin_class) for argument in arguments)
+            )
+        if type(result) is Raised:
+            raise result.error(*result.arguments)
+        if is_mutating:
+            run.operate(place, call.identity, call.apply)
+        return to_argument(result, self.builtin_class)
+
+    def _read_argument(self, argument: Any) -> Any:
+        """Return an argument, or for `_Contents` an `Items` with its objects, which need not be values."""
+        if type(argument) is not _Contents:
+            return copy_constant(_to_value(argument))
+        if isinstance(iterable := argument.iterable, TrackedSequence):
+            return Items(tuple(iterable.to_builtin()))
+        return Items(tuple(values.in_order(iterable)))
+
+    def _make_call(self, name: str, arguments: tuple[Any, ...]) -> MethodCall | None:
+        """Return the call as a function of the content; None if an argument has a container."""
+        run, frozen = require_run(self._place), []
+        for position, argument in enumerate(arguments, 1):
+            is_stored = name in _STORING_METHODS and position == len(arguments)
+            content = argument.items if type(argument) is Items else argument
+            value = run.pack(content, self._place) if is_stored else pack(content, self._place)
+            if type(value) is Packed:
+                return None
+            frozen.append(Items(value) if type(argument) is Items else value)
+        return MethodCall(self.builtin_class, name, tuple(frozen))
 
 
 class TrackedList(TrackedSequence):
     """A list variable.
 
     `isinstance` takes it for the `_imitated_class`. `_invalid_reason` completes the error message for a model
-    that stores it inside a value.
+    that uses it as a key.
     """
 
     _invalid_reason = "a list variable, whose items differ from state to state; write tuple(...) around it"
@@ -325,7 +286,7 @@ class TrackedDeque(TrackedSequence):
 
     def extendleft(self, items: Iterable[Any]) -> None:
         """Prepend the items one by one, without observing this deque."""
-        self._mutate("extendleft", self._to_items(items))
+        self._mutate("extendleft", _Contents(items))
 
     def __iter__(self) -> Iterator[Any]:
         return self._guard_iteration(super().__iter__(), self._change_count)
@@ -353,66 +314,14 @@ class TrackedDeque(TrackedSequence):
         return result
 
 
-class MethodCall:
-    """A call of a built-in list method, as a function of the list's content."""
-
-    def __init__(self, builtin_class: type[Any], name: str, arguments: tuple[Hashable, ...]) -> None:
-        self.builtin_class, self.name = builtin_class, name
-        self.arguments = [_thaw(argument, builtin_class) for argument in arguments]
-        self.identity = (name, *map(values.key, arguments))
-        """Equal for calls that are the same function of the content."""
-
-    def evaluate(self, items: Items) -> Hashable:
-        """Return the call's result or exception, as a value."""
-        try:
-            result = getattr(self.builtin_class(items), self.name)(*self.arguments)
-            return Items(tuple(result)) if type(result) is self.builtin_class else result
-        except Exception as error:
-            return _Raised(type(error), tuple(map(str, error.args)))
-
-    def apply(self, items: Items) -> Items:
-        """Return the content after the call. Exceptions are ignored: `evaluate` has reported them."""
-        container = self.builtin_class(items)
-        self.perform(container)
-        return items.with_items(container)
-
-    def perform(self, container: Any) -> None:
-        """Change a built-in list or deque, ignoring exceptions."""
-        with suppress(Exception):
-            getattr(container, self.name)(*self.arguments)
-
-
 @lru_cache(maxsize=4096)
 def _cached_call(builtin_class: type[Any], name: str, *positions: int) -> MethodCall:
     """Return a cached call; calls with only int arguments are the most frequent."""
     return MethodCall(builtin_class, name, positions)
 
 
-def freeze_items(container: Any, context: object, stored_in: Place | None = None) -> Items:
-    """Convert a list or deque to Items, and check that every item is a valid value.
-
-    `context` begins an error message. `stored_in` is the variable that will hold the items, if any.
-    """
-    if isinstance(container, deque) and container.maxlen is not None:
-        raise ModelError(
-            f"{context}: a deque variable cannot have a maxlen, because the state does not store it; write "
-            "deque(...) without one, and call popleft() when it is full"
-        )
-    convert = to_value if stored_in is None else store
-    return Items(restore_nodes(convert(tuple(container), context), stored_in))
-
-
-def _freeze_argument(value: Any) -> Any:
+def _to_value(argument: Any) -> Any:
     """Convert a slice or a counter to a value; return other arguments unchanged."""
-    if isinstance(value, slice):
-        return _Slice(*map(_freeze_argument, (value.start, value.stop, value.step)))
-    return value.value if isinstance(value, Counter) else value
-
-
-def _thaw(value: Any, builtin_class: type[Any]) -> Any:
-    """Convert a value to the form that built-in methods take and return."""
-    if type(value) is _Slice:
-        return slice(*value)
-    if isinstance(value, Items):
-        return builtin_class(value)
-    return value.value if isinstance(value, Counter) else value
+    if isinstance(argument, slice):
+        return Slice(*map(_to_value, (argument.start, argument.stop, argument.step)))
+    return argument.value if isinstance(argument, Counter) else argument

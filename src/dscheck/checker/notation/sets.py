@@ -32,9 +32,10 @@ from typing import Any
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.bytecode import is_starting_loop, is_testing_membership
+from dscheck.checker.notation.codec import Proxy, SortedSet
 from dscheck.checker.notation.copies import restore_nodes
-from dscheck.checker.notation.frozen import SortedSet
 from dscheck.checker.notation.held_objects import BorrowedContainer, apply_reflected
+from dscheck.checker.notation.messages import seal, unseal
 from dscheck.checker.notation.run import Collection, Run, current_run, require_run
 from dscheck.checker.notation.values import NotAValue, in_order
 from dscheck.common.errors import ModelError
@@ -131,7 +132,7 @@ class ObservedSet(NotAValue, Set[Any]):
 
 def _to_element(value: Any) -> Any:
     """Return the member to look up for a value. As in Python, a set finds the equal frozenset."""
-    return restore_nodes(frozenset(value) if isinstance(value, set) else value)
+    return seal(restore_nodes(frozenset(value) if isinstance(value, set) else value))
 
 
 class BorrowedSet(BorrowedContainer):
@@ -153,13 +154,13 @@ class BorrowedSet(BorrowedContainer):
         return iter(in_order(self.container))
 
 
-class TrackedSet(ObservedSet, MutableSet[Any]):
+class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
     """The set in a variable. It is backed by the state, or by a built-in set that this run assigned."""
 
     _invalid_reason = (
         "a set variable, whose members differ from state to state; write frozenset(...) around it"
     )
-    """Explains the error if the set is stored inside a value."""
+    """Explains the error if the set is used as a key."""
     _imitated_class = set
     """The class that `isinstance` reports for it."""
 
@@ -196,13 +197,16 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
             if is_loop and not isinstance(run, BorrowedSet):
                 loop = run.open_loop(sys._getframe(1), self._collection.owner)
             for member in (loop or run).members(self._collection):
-                yield member
+                yield unseal(member)
                 if self._change_count != change_count:
                     break
         if self._change_count != change_count:
             raise ModelError(
                 f"{self._name} is modified during iteration; loop over a copy, `for x in set(...)`"
             )
+
+    def to_builtin(self) -> set[Any]:
+        return self.builtin.container if self.builtin else {*self}
 
     def __len__(self) -> int:
         return self._run.size(self._collection)
@@ -216,7 +220,7 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
         """Return the elements as a list, and check that the set can hold each."""
-        checked = list(restore_nodes(tuple(in_order(elements)), self._collection))
+        checked = list(map(seal, restore_nodes(tuple(in_order(elements)), self._collection)))
         for element in checked:
             values.check_value(element, f"element of {self._name}")
             if not self._can_hold(element):
@@ -276,7 +280,9 @@ class TrackedSet(ObservedSet, MutableSet[Any]):
 
     def _put(self, element: Any, member: bool) -> None:
         self._change_count += 1
-        self._run.put(self._collection, element, member)
+        if not isinstance(run := self._run, BorrowedSet):
+            run.bindings.note_change(self._collection)
+        run.put(self._collection, element, member)
 
     def intersection_update(self, *others: Iterable[Any]) -> None:
         self.fill(self.intersection(*others))

@@ -26,7 +26,9 @@ from dscheck.checker.notation.constants import freeze_attributes
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
 from dscheck.checker.notation.marks import check_returns_none
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
+from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, requested, requesting
+from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
+from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
@@ -39,8 +41,17 @@ N = TypeVar("N", bound=Node)
 
 
 def set_up(model: Model) -> None:
-    """Run the model's `setup`, and set its layout and initial states."""
-    original_attributes = dict(vars(model))
+    """Run the model's `setup`, at the precision that it needs, and set its layout and initial states."""
+    precision, original_attributes = requested.get(), dict(vars(model))
+    while True:
+        try:
+            with requesting(precision):
+                return _set_up(model, original_attributes)
+        except NeedsPrecision as error:
+            precision = raise_precision(precision, error)
+
+
+def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
     created: list[Node] = []
     draft = next(_enumerate_runs(model, original_attributes, created, None), None)
     if draft is None:
@@ -59,13 +70,15 @@ def set_up(model: Model) -> None:
                 run.check_same(name, previous_attributes.get(name), attributes.get(name))
         previous_attributes = attributes
         changed, numbers = numbering.select_changes(run.written)
-        start = InitialState(changed, tuple(run.sent))
-        identity = (numbers, values.key(start.sent))  # equal for equal states
+        start = InitialState(changed, tuple(run.sent), run.list_orders())
+        # This is equal for equal states.
+        identity = (numbers, values.key(start.sent), frozenset(start.orders))
         if identity in starts:
             layout.repeated_starts.append(start)  # kept for the audit of models that apply `is` to values
         else:
             starts[identity] = start
     layout.starts = list(starts.values())
+    layout.sharing.end_setup()
     vars(model)["_setup_run"] = None  # set-up is over
     for owner in (model, *layout.nodes):
         freeze_attributes(owner)
@@ -114,6 +127,10 @@ def _enumerate_runs(
     """
     script: list[int] | None = []
     name = f"{model}.setup"
+    # A container may occur twice in a declared value. Assigning that value makes the sharing known.
+    owners = () if layout is None else (model, *layout.nodes)
+    variables = ((owner, variable) for owner in owners for variable in variables_of(type(owner)).values())
+    shared = [(owner, variable) for owner, variable in variables if variable.has_shared_initial]
     while script is not None:
         run = SetupRun(model, created, layout, script)
         # Remove the attributes that the previous run set. The model reaches this run through `_setup_run`.
@@ -121,6 +138,8 @@ def _enumerate_runs(
         vars(model).update(original_attributes, layout=run.layout, _setup_run=run)
         try:
             with running(run), user_code(name):
+                for owner, variable in shared:
+                    variable.reset(owner)
                 check_returns_none(name, cast(object, model.setup()))
         except Disabled:  # a `require` failed, or a `choose` had no options
             pass
@@ -151,6 +170,13 @@ class SetupRun(Run):
         self._option_counts: list[int] = []
         self.written: dict[Place, Any] = {}
         self.sent: list[Message] = []
+        self._keys: dict[Collection, dict[Any, None]] = {}
+        """The keys of each dict variable that it has written, in their order."""
+
+    def list_orders(self) -> tuple[tuple[Collection, tuple[Any, ...]], ...]:
+        """Return the keys of the dict variables whose order is not the one that stands for all."""
+        orders = ((collection, tuple(keys)) for collection, keys in self._keys.items())
+        return tuple((collection, keys) for collection, keys in orders if list(keys) != collection.sort(keys))
 
     def next_script(self) -> list[int] | None:
         """Return the script of the next run, or None after the last.
@@ -237,6 +263,22 @@ class SetupRun(Run):
 
     def write(self, place: Place, value: Hashable) -> None:
         self.written[place] = value
+        if (collection := place.within) is not None and collection.empty is not None:
+            keys = self._keys.setdefault(collection, dict.fromkeys(collection.declared_keys))
+            if value:
+                keys.setdefault(place.key)
+            else:
+                keys.pop(place.key, None)
+
+    def reorder(self, holder: Collection, keys: list[Any]) -> None:
+        self._keys[holder] = dict.fromkeys(keys)
+
+    def note_reordered(self, table: Place) -> None:
+        if isinstance(self.layout, DraftLayout):
+            return
+        if self.layout.precision.keeps_all_orders:
+            super().note_reordered(table)
+        self.layout.reordered_in_setup.add(name_holder(table))
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         return function(self.read(place))

@@ -5,7 +5,7 @@ Each key has its own *place* in the state, as if it were a separate variable. Re
 
     s.next[peer]                 reads one place
     s.next[peer] = 2             writes one place
-    len(s.next), list(s.next)    read nothing, since the keys are the same in every state
+    len(s.next), list(s.next)    read no entry, since the keys are the same in every state
     s.next = {s1: 1, s2: 1}      makes the variable refer to that dict until the method returns
 
 The entries may be values, sets, lists, dicts or counters. One `EntryVariable` implements all of them, and
@@ -21,8 +21,8 @@ which returns a table whose `builtin` refers to `d`, and that table reads and wr
 *borrowed*: when the run ends, its entries are stored in the state, and the changes to the dict are undone,
 because it may be a global that later runs use too.
 
-A `NotAValue` cannot be stored in the state. Its `_invalid_reason` ends the error message for such an attempt,
-and `isinstance` takes it for its `_imitated_class`.
+A `NotAValue` cannot be a key or a member of a set. Its `_invalid_reason` ends the error message for such an
+attempt, and `isinstance` takes it for its `_imitated_class`.
 """
 
 from __future__ import annotations
@@ -35,18 +35,18 @@ from collections.abc import (
     KeysView,
     Mapping,
     MutableMapping,
-    MutableSequence,
-    MutableSet,
+    Sequence,
     ValuesView,
 )
-from copy import copy, deepcopy
+from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn, Protocol, TypeVar, cast
 
 from dscheck.checker.notation.bytecode import is_starting_loop
+from dscheck.checker.notation.codec import Proxy, copy_constant
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.notation.held_objects import BorrowedContainer
-from dscheck.checker.notation.run import Place, current_run, require_run
+from dscheck.checker.notation.held_objects import BorrowedContainer, Target
+from dscheck.checker.notation.run import Place, Run, current_run, name_holder, require_run
 from dscheck.checker.notation.values import NotAValue
 from dscheck.common.errors import ModelError
 
@@ -85,13 +85,16 @@ def reject_nested_table() -> NoReturn:
     )
 
 
-def _detach(value: Any) -> Any:
-    """Return a copy of a set, list or dict, or the value of a counter. Other values are immutable."""
-    if isinstance(value, Counter):
-        return value.value
-    if isinstance(value, dict):
-        return deepcopy(value)
-    return copy(value) if isinstance(value, MutableSet | MutableSequence) else value
+def list_table_keys(run: Run, owner: Any, name: str) -> Sequence[Any]:
+    """Return the keys of a table in their current order, which only the assignment of a dict can change."""
+    layout = owner.layout
+    if place := layout.table_orders.get((owner, name)):
+        return cast("Sequence[Any]", run.read(place))
+    keys: tuple[Any, ...] = layout.keys(owner, name)
+    if run.key_orders is None or not run.key_orders.reordered_tables:
+        return keys
+    whole = layout.whole_place(Target(owner, getattr(type(owner), name)))
+    return run.arrange(list(keys), whole) if name_holder(whole) in run.key_orders.reordered_tables else keys
 
 
 class EntryVariable(Protocol):
@@ -145,13 +148,14 @@ class _Items(ItemsView[Any, Any]):
         return ((key, self._mapping[key]) for key in reversed(self._mapping))
 
 
-class TrackedTable(NotAValue, MutableMapping[Any, Any]):
+class TrackedTable(Proxy, MutableMapping[Any, Any]):
     """The dict in a table variable. Each entry is read and written separately."""
 
     _invalid_reason = (
         "a table, whose entries differ from state to state; write tuple(table.items()), or read one entry"
     )
     _imitated_class = dict
+    is_table = True
 
     def __init__(
         self, owner: Any, variable: str, entries: EntryVariable, builtin: BorrowedContainer | None = None
@@ -164,12 +168,19 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
     def _name(self) -> str:
         return f"{self._owner}.{self._variable}"
 
+    @property
+    def _target(self) -> Target:
+        return Target(self._owner, getattr(type(self._owner), self._variable))
+
+    def to_builtin(self) -> dict[Any, Any]:
+        return {
+            key: entry.value if isinstance(entry, Counter) else entry for key, entry in dict(self).items()
+        }
+
     def __getitem__(self, key: Hashable) -> Any:
         place = self._owner.layout.place(self._owner, self._variable, key)
         if self.builtin is not None:
             return self._entries.present(self._owner, self.builtin.container[place.key], place.key)
-        if self._entries.holds_value:
-            return require_run(place).read(place)
         return self._entries.get(self._owner, place.key)
 
     def find_value_place(self, key: Hashable) -> Place | None:
@@ -198,6 +209,8 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
             yield (key, self[key]) if has_key else self[key]
 
     def __setitem__(self, key: Hashable, value: Any) -> None:
+        if self.builtin is None:
+            require_run(self._name).bindings.note_change(self._target)
         if self.builtin is None and self._entries.holds_value:
             self._entries.set(self._owner, value, key)  # it looks up the key itself
             return
@@ -222,32 +235,41 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
         """Return the table that the variable holds after `value` is assigned to it."""
         if isinstance(value, TrackedTable):
             return value
+        builtin = BorrowedContainer(self.to_dict(value))
+        assigned = TrackedTable(self._owner, self._variable, self._entries, builtin)
+        assigned.update(dict(builtin.container))  # validates each entry
+        return assigned
+
+    def to_dict(self, value: Any) -> dict[Any, Any]:
+        """Return the built-in dict for an object that is assigned to the table."""
         if isinstance(value, Each):
-            value = {key: _detach(value.value) for key in self}
+            value = {key: deepcopy(value.value) for key in self._declared_keys}
         if not isinstance(value, Mapping):
             raise ModelError(
                 f"{self._name}: {value!r} is not a table; write each(...) or {{key: value, ...}}"
             )
         self._check_complete(value)
-        builtin = BorrowedContainer(value if type(value) is dict else dict(value))
-        assigned = TrackedTable(self._owner, self._variable, self._entries, builtin)
-        assigned.update(dict(value))  # validates each entry
-        return assigned
-
-    def fill(self, entries: dict[Any, Any]) -> None:
-        """Replace all entries."""
-        self._check_complete(entries)
-        self.update(entries)
+        return value if type(value) is dict else dict(copy_constant(value))
 
     def _check_complete(self, entries: Mapping[Any, Any]) -> None:
-        if missing := [key for key in self if key not in entries]:
+        if missing := [key for key in self._declared_keys if key not in entries]:
             raise ModelError(
                 f"{self._name}: {dict(entries)!r} has no entry for {missing[0]!r}, but all keys need one; "
                 f"to change some entries, write {self._variable}.update(...) or {self._variable}[key] = ..."
             )
 
+    @property
+    def _declared_keys(self) -> tuple[Any, ...]:
+        keys: tuple[Any, ...] = self._owner.layout.keys(self._owner, self._variable)
+        return keys
+
     def __iter__(self) -> Iterator[Any]:
-        return iter(self._owner.layout.keys(self._owner, self._variable))
+        if self.builtin is not None:
+            return iter(self.builtin.container)
+        run = current_run()
+        if run is None:
+            return iter(self._declared_keys)
+        return iter(list_table_keys(run, self._owner, self._variable))
 
     def __reversed__(self) -> Iterator[Any]:
         keys: list[Hashable] = list(self)
@@ -263,10 +285,10 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
         return _Items(self)
 
     def __len__(self) -> int:
-        return len(self._owner.layout.keys(self._owner, self._variable))
+        return len(self._declared_keys)
 
     def __contains__(self, key: Any) -> bool:
-        return any(key == own_key for own_key in self)
+        return any(key == own_key for own_key in self._declared_keys)
 
     def get(self, key: Any, default: Any = None) -> Any:
         if key not in self:
@@ -280,8 +302,8 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
     def __copy__(self) -> dict[Any, Any]:
         return dict(self)
 
-    def __deepcopy__(self, _: object) -> dict[Any, Any]:
-        return {key: _detach(value) for key, value in self.items()}
+    def __deepcopy__(self, memo: dict[int, Any]) -> dict[Any, Any]:
+        return deepcopy(self.to_builtin(), memo)
 
     def __ior__(self, other: Any) -> TrackedTable:  # type: ignore[misc]
         self.update(other)
@@ -296,7 +318,9 @@ class TrackedTable(NotAValue, MutableMapping[Any, Any]):
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Mapping):
             return NotImplemented
-        return len(self) == len(other) and all(key in other and self[key] == other[key] for key in self)
+        return len(self) == len(other) and all(
+            key in other and self[key] == other[key] for key in self._declared_keys
+        )
 
     __hash__ = None  # type: ignore[assignment]
 

@@ -1,6 +1,7 @@
 """The values that a state may hold: their validity, identity, canonical order and formatting.
 
-A value must be immutable throughout, and have no content that cannot be compared:
+A value is immutable throughout, and has no content that cannot be compared. The codec (codec.py) turns an
+object with containers into such a value, a `Packed`:
 
 >>> is_value((1, frozenset("a"))), is_value((1, ["a"]))
 (True, False)
@@ -20,12 +21,12 @@ The *canonical order* is a total order of all values that is the same in every p
 *content*, which is whatever else it holds, such as the items of a tuple. A class is *opaque* if it may hold
 data that cannot be read, as one written in C may. It is *trusted* if it is known to be valid, as an enum is.
 
-A `Ranked` object, such as a node of the model, equals only itself and is ordered by its number. A
-`FrozenContainer` is the read-only form in which a state stores a dict, list, deque or set.
+A `Ranked` object, such as a node of the model, equals only itself and is ordered by its number.
 """
 
 from __future__ import annotations
 
+import re
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Set
 from contextlib import suppress
@@ -36,7 +37,8 @@ from itertools import repeat
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, ClassVar, Final
 
-from dscheck.checker.notation.introspection import FrozenContainer, Ranked, inspect_type
+from dscheck._engine import InvalidValue, Packed, freeze
+from dscheck.checker.notation.introspection import Ranked, inspect_type
 from dscheck.common.errors import ControlFlow, ModelError
 from dscheck.common.formatting import with_article
 from dscheck.common.text import escape_unprintable
@@ -45,6 +47,8 @@ SCALARS: Final = frozenset((type(None), bool, int, str, bytes))
 """Classes of values without parts, whose own ``==`` compares their whole content."""
 MAX_DEPTH: Final = 100
 """The maximum nesting of a value; all traversals are recursive."""
+_TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|, |\w++|.""", re.DOTALL)
+
 _MUTABLE = "which can change in place without the checker noticing"
 _OPAQUE = "whose content is opaque, so the checker cannot compare two of them"
 _WRITE_RECORD = "write a NamedTuple or a frozen dataclass"
@@ -80,7 +84,7 @@ def key(value: object) -> Hashable:
         # This is `map(key, value)`, with the case of scalars inlined for speed.
         parts: Any = value
         return cls, tuple([(kind, part) if (kind := type(part)) in SCALARS else key(part) for part in parts])
-    if issubclass(cls, Ranked):
+    if cls is Packed or issubclass(cls, Ranked):
         return cls, value
     if cls is frozenset:
         return cls, frozenset(map(key, value))  # type: ignore[call-overload]
@@ -94,7 +98,10 @@ def _key_of_parts(value: object) -> Hashable:
     if info.has_identity:  # one object for each value, as with classes and functions
         return cls, value
     if info.is_opaque:
-        raise ModelError(f"{format_value(value)} is {_find_class_problem(cls)}")
+        try:
+            return Packed, freeze(value)  # a container
+        except InvalidValue as error:
+            raise ModelError(str(error)) from None
     attributes = tuple(
         [
             (name, (kind, part) if (kind := type(part)) in SCALARS else key(part))
@@ -122,9 +129,13 @@ def _order_within_type(value: Any) -> Any:
     if isinstance(value, float):
         is_nan = value != value
         return is_nan, 0.0 if is_nan else value, repr(value)  # the repr separates 0.0 and -0.0
-    if cls is tuple:
+    if cls is Packed:
+        return order(value.thaw())
+    if cls is tuple or issubclass(cls, list | deque):
         return tuple(map(order, value))
-    if cls is frozenset:
+    if issubclass(cls, dict):
+        return sorted(map(order, value.items())), tuple(map(order, value))
+    if cls is frozenset or issubclass(cls, set):
         return len(value), sorted(map(order, value))
     if _is_record(value):
         return tuple(order(getattr(value, field.name)) for field in fields(value))
@@ -152,18 +163,38 @@ def format_value(value: object) -> str:
         return f"<{with_article(type(value).__name__)}, nested too deeply to be shown>"
 
 
+def sort_entries(text: str) -> str:
+    """Return formatted values with the entries of their dicts and sets sorted, to compare them as `==` does.
+
+    >>> sort_entries("M(a={'y': '{,}', 'x': [2, 1]}) s1->s2")
+    "M(a={'x': [2, 1], 'y': '{,}'}) s1->s2"
+    """
+    levels = [[""]]  # for each open bracket: its parts so far
+    for token in _TOKEN.findall(text):
+        if token in ("(", "[", "{"):
+            levels[-1][-1] += token
+            levels.append([""])
+        elif token in (")", "]", "}") and len(levels) > 1:
+            parts = levels.pop()
+            levels[-1][-1] += ", ".join(sorted(parts) if token == "}" else parts) + token
+        elif token == ", ":
+            levels[-1].append("")
+        else:
+            levels[-1][-1] += token
+    return "".join(map(", ".join, levels))
+
+
 def _format(value: Any) -> str:
     cls: Any = type(value)
     if cls in SCALARS:
         return _safe_repr(value)
-    if isinstance(value, FrozenContainer):  # it is shown as a plain dict, list or set
-        imitated = (base for base in (dict, list, set) if isinstance(value, base))
-        cls = list if isinstance(value, deque) else next(imitated)
-    if isinstance(value, frozenset) or cls is set:
+    if cls is Packed:
+        return _format(value.thaw())
+    if issubclass(cls, frozenset | set):
         return f"{{{', '.join(map(_format, in_order(value)))}}}"
-    if cls is list:
+    if issubclass(cls, list | deque):
         return f"[{', '.join(map(_format, value))}]"
-    if cls is dict:
+    if issubclass(cls, dict):
         return f"{{{', '.join(f'{_format(name)}: {_format(entry)}' for name, entry in value.items())}}}"
     if isinstance(value, Enum) and not isinstance(value, Flag):
         return f"{cls.__name__}.{value.name}"
@@ -204,13 +235,13 @@ def check_value(value: object, context: object) -> None:
 
     The message begins with `context`, which names where the value was found.
     """
-    if type(value) not in SCALARS and (problem := _find_problem(value, MAX_DEPTH)):
+    if type(value) not in SCALARS and (problem := find_problem(value)):
         raise ModelError(f"{context}: {problem}")
 
 
 def is_value(value: object) -> bool:
     """Return whether `check_value` accepts an object."""
-    return type(value) in SCALARS or not _find_problem(value, MAX_DEPTH)
+    return type(value) in SCALARS or not find_problem(value)
 
 
 def is_valid_class(cls: type) -> bool:
@@ -218,12 +249,14 @@ def is_valid_class(cls: type) -> bool:
     return _find_class_problem(cls) is None
 
 
-def _find_problem(value: Any, depth: int) -> str | None:
+def find_problem(value: Any, depth: int = MAX_DEPTH) -> str | None:
     """Return an error message if the value or a part of it is invalid, or is nested deeper than `depth`."""
     cls: Any = type(value)
     if cls in SCALARS or (depth and issubclass(cls, Ranked)):
         return None
     is_plain = cls is tuple or cls is frozenset
+    if not is_plain and issubclass(cls, CachedKey) and vars(value).get("_packed"):
+        return None  # a sealed message, whose containers no method gets
     if not is_plain and (reason := _find_class_problem(cls) or _find_instance_problem(value)):
         return f"{format_value(value)} is {reason}"
     if not depth:
@@ -233,7 +266,7 @@ def _find_problem(value: Any, depth: int) -> str | None:
         )
     parts = zip(repeat(""), value) if is_plain else inspect_type(cls).parts(value)
     for name, part in parts:
-        if type(part) not in SCALARS and (problem := _find_problem(part, depth - 1)):
+        if type(part) not in SCALARS and (problem := find_problem(part, depth - 1)):
             is_private = name.startswith("_")  # the user may not know that it exists
             return f"{format_value(value)} has `{name}`, and {problem}" if is_private else problem
     return None
@@ -251,22 +284,22 @@ def _find_class_problem(cls: Any) -> str | None:
     if issubclass(cls, bytearray):
         return f"a bytearray, {_MUTABLE}; write bytes(...)"
     if issubclass(cls, list):
-        return f"a list, {_MUTABLE}; write tuple(...), or declare a list, `x: list[T] = var([])`"
+        return f"{description}, {_MUTABLE}; write {'tuple' if cls is list else 'list'}(...)"
     if issubclass(cls, Iterator):
         return f"{description}, which can be iterated only once; write tuple(...)"
     problem = _MUTABLE if cls.__hash__ is None else _OPAQUE
     if issubclass(cls, Mapping):
         return f"{description}, {problem}; write {'tuple(d.items())' if cls is dict else 'dict(...)'}"
     if issubclass(cls, Set) and not issubclass(cls, frozenset):
-        return f"{description}, {problem}; write frozenset(...), or declare a set, `x: set[T] = var(set())`"
-    if is_dataclass(cls) and not cls.__dataclass_params__.frozen:  # type: ignore[union-attr]
+        return f"{description}, {problem}; write frozenset(...)"
+    if is_dataclass(cls) and cls.__eq__ is not object.__eq__ and not cls.__dataclass_params__.frozen:  # type: ignore[union-attr]
         return f"{description}, {_MUTABLE}; write @dataclass(frozen=True) above `class {name}`"
     if cls.__hash__ is None:
         return f"{description}, which is not hashable; write a tuple, a NamedTuple or a frozen dataclass"
     if object.__hash__ is cls.__hash__ or object.__eq__ is cls.__eq__:
         return (
             f"{description}, which is compared by identity, so no two states would be equal; "
-            "write a NamedTuple, a frozen dataclass or an enum"
+            "write a dataclass, a NamedTuple or an enum"
         )
     return f"{description}, {_OPAQUE}; {_suggest_replacement(cls)}" if info.is_opaque else None
 

@@ -10,62 +10,43 @@ The initial value decides the kind of variable, and so how it is split into *pla
     var(each(0))        TableVariable       a variable of another kind for each of a fixed set of keys
     var({"a": 0})       TableVariable
 
-Reading a plain `Variable` returns its value. Reading any other returns a *tracked* object, which imitates the
-container, and reads from the state only what each of its methods needs.
+Reading a plain `Variable` returns its value, or the objects that it thaws to. Reading any other returns a
+*proxy*, which imitates the container, and reads from the state only what each of its methods needs. A direct
+run bypasses all this: the engine's `VariableBase` gives it built-in objects.
 
 A *run* is one execution of a step or property, and records which places it reads and writes. The `owner` of a
 variable is the model or a node. `owner.layout` gives the variable's place or, for a set or dict, the
 *collection* of its places. A `Target` identifies what can be assigned: one owner's variable, or one entry of
 a table.
 
-Containers must keep Python's aliasing, although a state has only values. So the run's `bindings` map each
-target to the object that it *holds*, and the state is written later:
-
-    new = {s}
-    s.votes = new    `set` binds the target to a wrapper around `new`, which is then *borrowed*
-    new.add(peer)    the target holds the same object, so `s.votes` has this member too
-    return           the run writes {s, peer} to the places of `s.votes`
-
-At the return, the run first calls `parts` for each reassigned target, and binds the entries that this yields.
-It then calls `prepare_write` for each target that was reassigned or `is_buffered`. Only after that does it
-call the functions that `prepare_write` returned. So a swap such as `a, b = b, a` reads both old contents
-before it overwrites either.
+Assignments of containers reach the state only when the method has returned; see held_objects.py.
 """
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Callable, Hashable, Iterable
-from copy import copy
-from typing import Any, TypeVar, cast
+from collections.abc import Hashable, Iterable
+from copy import copy, deepcopy
+from typing import Any, Final, TypeVar, cast
 
-from dscheck.checker.notation import values
-from dscheck.checker.notation.copies import restore_nodes
+from dscheck._engine import Packed, VariableBase, list_containers
+from dscheck.checker.notation import real_objects, values
+from dscheck.checker.notation.codec import DICT_CLASSES, copy_constant, find_builtin_class, pack, unpack
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
-from dscheck.checker.notation.frozen import (
-    DICT_CLASSES,
-    FrozenMapping,
-    find_builtin_class,
-    freeze,
-    store,
-    to_value,
-)
-from dscheck.checker.notation.held_objects import Target
+from dscheck.checker.notation.held_objects import CHANGED, Target, Write
+from dscheck.checker.notation.item_buffer import freeze_items
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.members import list_members
-from dscheck.checker.notation.run import ABSENT, Place, current_run, reject_cached_caller, require_run
-from dscheck.checker.notation.sequences import (
-    BorrowedSequence,
-    TrackedDeque,
-    TrackedList,
-    TrackedSequence,
-    freeze_items,
-)
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
+from dscheck.checker.notation.run import ABSENT, Place, Run, current_run, reject_cached_caller, require_run
+from dscheck.checker.notation.sequences import BorrowedSequence, TrackedDeque, TrackedList, TrackedSequence
 from dscheck.checker.notation.sets import TrackedSet
 from dscheck.checker.notation.tables import Each, TrackedTable, reject_nested_table
-from dscheck.common.errors import ModelError
+
+_INITIAL: Final = "initial value of a variable"
 
 T = TypeVar("T")
 
@@ -74,12 +55,11 @@ def var(initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a state variable of a model or node: ``term: int = var(0)``. It survives crashes.
 
     Args:
-        initial: The initial value: an immutable value, a set, a list, a deque, a dict, `each(...)` or
-            `counter(...)`.
+        initial: The initial value: any plain data, `each(...)` or `counter(...)`.
         fixed_keys: Whether a `dict` with entries declares a table, which keeps exactly those keys.
 
     Raises:
-        ModelError: The value, or an element of the container, is mutable or cannot be compared.
+        ModelError: A part of the value cannot be compared with others, such as an open file.
     """
     return cast(T, _declare(initial, durable=True, fixed_keys=fixed_keys))
 
@@ -97,6 +77,17 @@ def volatile(initial: T, *, fixed_keys: bool = True) -> T:
 
 
 def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variable:
+    variable = _choose_kind(initial, durable=durable, fixed_keys=fixed_keys)
+    variable.declared_as = deepcopy(initial)
+    while isinstance(initial, Each):
+        initial = initial.value
+    if not isinstance(getattr(variable, "entries", variable), CounterVariable):
+        containers = list_containers(initial)
+        variable.has_shared_initial = len(set(map(id, containers))) < len(containers)
+    return variable
+
+
+def _choose_kind(initial: Any, *, durable: bool, fixed_keys: bool) -> Variable:
     if isinstance(initial, set):
         return SetVariable(frozenset(initial), durable)
     if isinstance(initial, Each):
@@ -107,7 +98,7 @@ def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variab
         return DictVariable(initial, durable)
     if isinstance(initial, CounterStart):
         return CounterVariable(initial.value, durable)
-    if isinstance(initial, list | deque):
+    if isinstance(initial, list | deque) and getattr(initial, "maxlen", None) is None:
         return SequenceVariable(initial, durable)
     return Variable(initial, durable)
 
@@ -127,56 +118,74 @@ def _declare_table(initial: dict[Any, Any], durable: bool) -> Variable | None:
     return TableVariable(next(iter(entries.values())), entries)
 
 
-class Variable:
-    """A variable that holds one immutable value. Subclasses implement the containers.
+class Variable(VariableBase):
+    """A variable with one place, which can hold any value. Subclasses split containers into more places.
 
     One descriptor serves all nodes of a class, so its methods take the `owner`. If it implements the entries
     of a table, they also take the `key`.
 
-    For speed, some runs record nothing, and keep the values in ordinary instance attributes. A descriptor
-    with `__set__` would take precedence over those. So this one has none, and the `__setattr__` of models and
-    nodes calls `set` instead.
+    A snapshot of a node has its values in instance attributes, over which a descriptor with `__set__` would
+    take precedence. So this one has none, and the `__setattr__` of models and nodes calls `set` instead.
     """
 
     holds_value = True
-    """Whether reading it returns the value at its place, instead of a tracked object."""
+    """Whether reading it returns the value at its place, instead of a proxy."""
     is_declared_durable = False
     """Whether it was declared with `durable` instead of `var`, which suggests that nodes should crash."""
-    empty: FrozenMapping | None = None
-    """For a dict: the empty dict of its class."""
+    empty: dict[Any, Any] | None = None
+    """For a dict: an empty dict of its class."""
+    declared_as: Any = None
+    """The argument of `var`."""
+    has_shared_initial = False
+    """Whether a container occurs twice in that. `initial` has two copies, so `reset` must supply it."""
 
     def __init__(self, initial: Any, durable: bool) -> None:
-        self.initial = to_value(initial, "initial value of a variable")
+        self.initial = pack(initial, _INITIAL)
         self.durable = durable
         self.name = ""
 
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
 
-    def __get__(self, owner: Any, cls: type | None = None) -> Any:
-        return self if owner is None else self.get(owner)
-
     def get(self, owner: Any, key: Hashable = None) -> Any:
         """Read the variable, or its table entry `key`."""
-        place = owner.layout.place(owner, self.name, key)
-        return require_run(place).read(place)
+        layout = owner.layout
+        place = layout.place(owner, self.name, key)
+        run = require_run(place)
+        if layout.links is not None:
+            real_objects.load_links(run, layout)
+        held = run.bindings.values
+        if held and place in held:
+            return held[place]
+        if type(value := run.read(place)) is Packed:
+            value = held[place] = run.thaw(value, place)
+        return value
 
     def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
         """Assign the variable, or its table entry `key`."""
-        place = owner.layout.place(owner, self.name, key)
+        layout = owner.layout
+        place = layout.place(owner, self.name, key)
         run = require_run(place)
-        # `store` makes an immutable copy, for example of a dict in a tuple, or raises ModelError.
-        if type(value) not in (bool, int, str) and not run.is_value(place, value):
-            value = store(value, place)
-        # The method has called `copy` on a node. A state refers only to real nodes, so these replace copies.
-        if run.has_copies:
-            value = restore_nodes(value, place)
-        run.write(place, value)
+        if layout.links is not None:
+            real_objects.load_links(run, layout)
+        stored = value
+        if type(value) not in (bool, int, str) and (run.has_copies or not run.is_value(place, value)):
+            stored = run.pack(value := copy_constant(value), place)
+        run.write(place, stored)
+        held = run.bindings.values
+        if type(stored) is Packed:  # the method may still change it, so the commit writes it again
+            held[place], run.bindings.changes[layout] = value, CHANGED
+        elif held and held.pop(place, None) is not None:
+            run.bindings.changes[layout] = CHANGED
+
+    def reset(self, owner: Any) -> None:
+        """Assign a copy of the declared initial value."""
+        self.set(owner, deepcopy(self.declared_as))
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Validate `value`, and return the object that the variable holds after it is assigned."""
-        place = owner.layout.place(owner, self.name, key)
-        return restore_nodes(to_value(value, place), place)
+        pack(value, owner.layout.place(owner, self.name, key))
+        return value
 
     def present(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         """Return the result of reading an entry of a table to which a dict with this `value` was assigned."""
@@ -186,17 +195,25 @@ class Variable:
         """Return the declared initial value of one of its places."""
         return self.initial
 
+    def allow_none(self) -> Variable:
+        """Return a variable with the same declaration that can also hold None."""
+        if self.holds_value or isinstance(self.declared_as, Each | CounterStart):
+            return self
+        plain = Variable(self.declared_as, self.durable)
+        for name in ("name", "is_declared_durable", "declared_as", "has_shared_initial"):
+            setattr(plain, name, getattr(self, name))
+        return plain
+
 
 class ObjectVariable(Variable, ABC):
     """A variable that holds a container or counter.
 
     Assigning it only binds it to another object for the rest of the run. The content is written to the state
-    when the method has returned, as in the example above.
+    when the method has returned.
     """
 
     holds_value = False
-    is_buffered = False
-    """Whether changes to its object are also written only when the method has returned."""
+    holds_counters = False
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
         run = current_run()
@@ -206,15 +223,36 @@ class ObjectVariable(Variable, ABC):
         # variables, because they would reuse one state's result in other states.
         if run.cached:
             reject_cached_caller(run.cached, self._target(owner, key))
+        if key is None and self._is_real(run, owner):
+            if (target := self._target(owner, None)) not in run.bindings.real:
+                run.bindings.real[target] = real_objects.load(run, target, self.make_tracked(owner))
+            return run.bindings.real[target]
         # A shortcut for a target that is already bound. The plain tuple equals its `Target`, and is faster to
-        # build. Otherwise the last line binds the target to a new tracked object, if it has none.
+        # build. Otherwise the last line binds the target to a new proxy, if it has none.
         if key is None and (held := run.bindings.find((owner, self, None, None))) is not None:
             return held
         return run.bindings.get(self._target(owner, key), lambda: self.make_tracked(owner, key))
 
     def set(self, owner: Any, value: Any, key: Hashable = None) -> None:
         target = self._target(owner, key)
-        require_run(target).assign(target, self.coerce(owner, value, key))
+        run, held = require_run(target), self.coerce(owner, value, key)
+        run.check_assignment(target)
+        if key is None and self._is_real(run, owner):
+            real_objects.assign(run, target, held)
+        else:
+            run.bindings.set(target, held)
+
+    def _is_real(self, run: Run, owner: Any) -> bool:
+        """Return whether a run gets a built-in container from it. If so, load the shared ones first."""
+        is_real = owner.layout.precision.has_real_objects or run.bindings.merge is not None
+        if is_real and not self.holds_counters:
+            real_objects.load_links(run, owner.layout)
+            return True
+        return False
+
+    def is_buffered(self, owner: Any, key: Hashable) -> bool:
+        """Return whether the changes of its own proxy reach the state only through `prepare_write`."""
+        return False
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         return self.make_tracked(owner, key).replaced_by(value)
@@ -234,7 +272,7 @@ class ObjectVariable(Variable, ABC):
         """Return a tracked object that is backed by the variable's places."""
 
     @abstractmethod
-    def prepare_write(self, owner: Any, held: Any, key: Hashable = None) -> Callable[[], None]:
+    def prepare_write(self, owner: Any, held: Any, key: Hashable = None) -> Write:
         """Read the final content of `held`, and return a function that writes it."""
 
 
@@ -244,7 +282,7 @@ class SetVariable(ObjectVariable):
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedSet:
         return TrackedSet(owner.layout.collection(owner, self.name, key))
 
-    def prepare_write(self, owner: Any, held: TrackedSet, key: Hashable = None) -> Callable[[], None]:
+    def prepare_write(self, owner: Any, held: TrackedSet, key: Hashable = None) -> Write:
         members = values.in_order(held)
         return lambda: self.make_tracked(owner, key).fill(members)
 
@@ -255,31 +293,33 @@ class SetVariable(ObjectVariable):
 class DictVariable(ObjectVariable):
     """A dict whose keys come and go, with one place for each key that it has had."""
 
-    is_buffered = True
-
     def __init__(self, initial: dict[Any, Any], durable: bool) -> None:
-        # `freeze` makes an immutable copy, and lists in `containers` each mutable container that it meets.
-        containers: list[Any] = []
-        super().__init__(freeze(initial, "initial value of a variable", containers), durable)
-        if len(set(map(id, containers))) < len(containers):
-            raise ModelError(
-                "initial value of a variable: two entries refer to the same object, so changing one would "
-                "change both; create one for each, as in {key: [] for key in ...}"
-            )
-        self.empty = self.initial.with_items(())
-        self._entries = list_entries(self.initial)
+        super().__init__((), durable)
+        self.initial = unpack(pack(initial, _INITIAL))
+        self.empty = self.initial.copy()
+        self.empty.clear()
+        self._entries = list_entries(self.initial, has_positions=True)
+
+    def is_buffered(self, owner: Any, key: Hashable) -> bool:
+        return True
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
         held = super().get(owner, key)
         # After `s.locks = d`, reading the variable gives `d` itself, and not its wrapper.
         return held.container if isinstance(held, BorrowedDict) else held
 
+    def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
+        if isinstance(value, TrackedTable):  # its proxy cannot gain or lose keys
+            raise NeedsPrecision(
+                f"{self._target(owner, key)} is assigned a table; write dict(...) around it",
+                Precision(has_real_objects=True),
+            )
+        return super().coerce(owner, value, key)
+
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedDict:
         return TrackedDict(owner.layout.collection(owner, self.name, key))
 
-    def prepare_write(
-        self, owner: Any, held: TrackedDict | BorrowedDict, key: Hashable = None
-    ) -> Callable[[], None]:
+    def prepare_write(self, owner: Any, held: TrackedDict | BorrowedDict, key: Hashable = None) -> Write:
         collection = owner.layout.collection(owner, self.name, key)
         # The run keeps its changes to the variable's own dict in a buffer. If the variable still holds that
         # dict, only these changes are written. If it was assigned another, that content replaces all entries.
@@ -288,14 +328,17 @@ class DictVariable(ObjectVariable):
         return open_buffer(collection).prepare_write(assigned)
 
     def initial_at(self, place: Place) -> Any:
-        return self._entries.get(place.key, ABSENT)
+        assert place.within is not None
+        entry = self._entries.get(place.key, ABSENT)
+        return entry if place.within.has_positions else entry and entry[:1]
 
 
 class TableVariable(ObjectVariable):
     """A dict with fixed keys. Each entry has the places of a variable of its kind."""
 
     def __init__(self, entries: Variable, declared: dict[Any, Variable] | None = None) -> None:
-        super().__init__(entries.initial, entries.durable)
+        super().__init__((), entries.durable)
+        self.initial, self.holds_counters = entries.initial, isinstance(entries, CounterVariable)
         self.entries = entries
         """The variable that implements all entries."""
         self.declared = declared or {}
@@ -321,15 +364,32 @@ class TableVariable(ObjectVariable):
             for key, value in held.items():
                 yield self.entries._target(owner, key), self.entries.coerce(owner, value, key)
 
-    def prepare_write(self, owner: Any, held: TrackedTable, key: Hashable = None) -> Callable[[], None]:
-        if isinstance(self.entries, ObjectVariable):
-            return lambda: None  # each entry is written separately
+    def prepare_write(self, owner: Any, held: TrackedTable, key: Hashable = None) -> Write:
+        run, layout = require_run(self.name), owner.layout
         entries = dict(held)
-        return lambda: self.make_tracked(owner).fill(entries)
+        places = [layout.place(owner, self.name, name) for name in entries]
+        frozen = {}
+        if self.entries.holds_value:  # otherwise each entry is written separately
+            frozen = {
+                place: run.freeze(value, place) for place, value in zip(places, entries.values(), strict=True)
+            }
+
+        def write() -> None:
+            for place, value in frozen.items():
+                run.write(place, value)
+            order = tuple(place.key for place in places)
+            if place_of_order := layout.table_orders.get((owner, self.name)):
+                run.write(place_of_order, order)
+            elif order != layout.keys(owner, self.name):
+                run.note_reordered(layout.whole_place(self._target(owner, None)))
+
+        return write
 
 
 class CounterVariable(ObjectVariable):
     """An int that can be increased and compared without reading its value."""
+
+    holds_counters = True
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
         return copy(super().get(owner, key))  # each reader gets a copy, since `add` mutates it
@@ -342,7 +402,7 @@ class CounterVariable(ObjectVariable):
         # The counter stands for the value at this place plus 0. An increment changes only that offset.
         return Counter(place, place, 0)
 
-    def prepare_write(self, owner: Any, held: Counter, key: Hashable = None) -> Callable[[], None]:
+    def prepare_write(self, owner: Any, held: Counter, key: Hashable = None) -> Write:
         return held.prepare_write()
 
 
@@ -350,30 +410,30 @@ class SequenceVariable(ObjectVariable):
     """A list or deque, stored as one value. A run observes only the results of the methods that it calls."""
 
     def __init__(self, initial: list[Any] | deque[Any], durable: bool) -> None:
-        if nested := [item for item in initial if isinstance(item, list | deque | set)]:
-            raise ModelError(
-                f"initial value of a variable: the item {values.format_value(nested[0])} is a "
-                f"{type(nested[0]).__name__}, which can change in place without the checker noticing; "
-                "declare a table, `x: dict[tuple[range(2), range(2)], int] = "
-                "var(each(0))` for a grid or `x: dict[range(2), list[int]] = var(each([0, 0]))` for rows "
-                "(or sets), or write tuples or frozensets as items and replace an item as a whole"
-            )
-        super().__init__(freeze_items(initial, "initial value of a variable"), durable)
+        super().__init__((), durable)
+        self.initial = Items(tuple(pack(item, _INITIAL) for item in initial))
         self._tracked = TrackedDeque if isinstance(initial, deque) else TrackedList
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
         held = super().get(owner, key)
         return held.container if isinstance(held, BorrowedSequence) else held
 
+    def is_buffered(self, owner: Any, key: Hashable) -> bool:
+        place = owner.layout.place(owner, self.name, key)
+        return place in require_run(place).bindings.buffers
+
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedSequence:
         return self._tracked(owner.layout.place(owner, self.name, key))
 
     def prepare_write(
         self, owner: Any, held: TrackedSequence | BorrowedSequence, key: Hashable = None
-    ) -> Callable[[], None]:
+    ) -> Write:
         place = owner.layout.place(owner, self.name, key)
-        items = freeze_items(held.to_builtin(), place, place)
-        return lambda: require_run(place).write(place, items)
+        run = require_run(place)
+        if isinstance(held, TrackedSequence) and held._place is place:
+            return held.open().prepare_write()
+        items = freeze_items(run, place, held.to_builtin())
+        return lambda: run.write(place, items)
 
 
 def variables_of(cls: type) -> dict[str, Variable]:

@@ -16,12 +16,15 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Mapping, Sequence, Set
+from dataclasses import dataclass, field
 from traceback import format_exception_only
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from dscheck._engine import Packed
+from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.counters import Counter
-from dscheck.checker.notation.frozen import to_value
 from dscheck.checker.notation.marks import Declared, mark
+from dscheck.checker.notation.messages import unseal
 from dscheck.checker.notation.run import Disabled
 from dscheck.checker.notation.values import SCALARS, key
 from dscheck.common.errors import ModelError, user_code
@@ -68,7 +71,16 @@ def evaluate_view(declared: Declared, model: Model, args: Sequence[Any]) -> Hash
         raise_if_out_of_memory(raised)
         text = "".join(format_exception_only(raised)).strip()
         raise ModelError(f"{declared} raised {text}").with_traceback(raised.__traceback__) from raised
-    return None if value is None else key(to_value(value, f"the result of {declared}"))
+    if type(packed := pack(value, f"the result of {declared}")) is Packed:
+        return packed.unordered_key(), _KeepAlive(packed)
+    return None if value is None else key(value)
+
+
+@dataclass(frozen=True)
+class _KeepAlive:
+    """Keeps the objects alive whose addresses a key has. It takes no part in comparisons."""
+
+    packed: Packed = field(compare=False)
 
 
 def evaluate_message_view(model: Model, message: Message) -> Hashable:
@@ -80,7 +92,7 @@ def evaluate_message_view(model: Model, message: Message) -> Hashable:
     methods = (
         method for method in model.declared(VIEW) if isinstance(message, method.options.get("messages", ()))
     )
-    parts = [evaluate_view(declared, model, (message,)) for declared in methods]
+    parts = [evaluate_view(declared, model, (unseal(message),)) for declared in methods]
     if not parts:
         return key(message)
     return None if None in parts else (type(message), message.src, message.dst, *parts)

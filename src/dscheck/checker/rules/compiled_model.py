@@ -244,7 +244,9 @@ class CompiledModel(ABC):
             self.claim_places(tree, run.abstract.touched())
         elif leaf >= 0:  # it was enabled and raised nothing
             self.register_messages(run.sent)
-        return Footprint(recorder.path, leaf, effects, recorder, result, error)
+        return Footprint(
+            recorder.path, leaf, effects, recorder, result, error, run.has_met_order or recorder.has_met_order
+        )
 
     def encode_result(self, instance: Instance, result: int) -> int:
         """Encode a predicate's result as a leaf.

@@ -22,8 +22,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from dscheck._engine import Rules
-from dscheck.checker.notation.run import Place
+from dscheck._engine import Packed, Rules
+from dscheck.checker.notation.items import Items
+from dscheck.checker.notation.key_order import KeyOrders
+from dscheck.checker.notation.run import Place, name_holder
 from dscheck.checker.notation.values import order
 from dscheck.checker.rules.filters.loops import Loops
 from dscheck.checker.rules.networks import create_network
@@ -53,6 +55,11 @@ class Encoding:
         """The properties such as @linearizable. Each is checked by a *monitor*, an automaton whose state has
         a place of its own. A monitor numbers its states itself, and its slot adopts that numbering.
         """
+        self.key_orders = KeyOrders(self.layout.precision)
+        self.key_orders.reordered_tables |= self.layout.reordered_in_setup
+        for message in (message for start in self.layout.starts for message in start.sent):
+            if message._packed is not None:
+                self.key_orders.represent(message._packed)
         self.slots = Slots(rules, batches_values=not legacy)
         self.network = create_network(model, self.slots)
         self.loops = None if legacy else Loops(self.layout, self.slots, self.network)
@@ -62,14 +69,30 @@ class Encoding:
         """The places that have a slot from the start."""
         for place in self._fixed:
             if place.within is None:  # for a member of a set or dict, number 0 is always "absent"
-                self.slots.declare(place, self.layout.default(place))
+                self.slots.declare(place, self.represent(place, self.layout.default(place)))
             self.slots.allocate(place)
         for monitored_property in monitored:
             self.slots.adopt(monitored_property.place, monitored_property.monitor)
             self.slots.allocate(monitored_property.place)
-        self.declared_values = {place: self.layout.default(place) for place in self._fixed}
+        self.declared_values = {
+            place: self.represent(place, self.layout.default(place)) for place in self._fixed
+        }
         self.default = self.slots.encode(self.declared_values)
         """The state in which every variable holds its declared initial value."""
+
+    def represent(self, place: Place, value: Any) -> Any:
+        """Return the value that stands for one of this place, whatever the order of the dicts in it."""
+        if type(value) is Packed:
+            return (
+                value
+                if self.layout.precision.keeps_order(name_holder(place))
+                else self.key_orders.represent(value)
+            )
+        if type(value) is Items and value.has_packed:
+            return Items(tuple([self.represent(place, item) for item in value]))
+        if place.within is not None and type(value) is tuple:  # an entry of a dict
+            return (self.represent(place, value[0]), *value[1:])
+        return value
 
     def view(self, state: State) -> StateView:
         """Return a decoded view of `state`."""

@@ -19,7 +19,8 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from dscheck.checker.notation.run import Disabled, Place, Run
+from dscheck.checker.notation.run import Collection, Disabled, Place, Run
+from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
@@ -70,15 +71,28 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
     if node in layout.up:
         require_up(run, layout, node)
         run.write(layout.up[node], False)
+    # Assigning a variable also updates what the state records about its sharing and the order of its keys.
+    assigned = {
+        name: variable
+        for name, variable in variables_of(type(node)).items()
+        if not variable.durable
+        and (layout.links or variable.has_shared_initial or (node, name) in layout.table_orders)
+    }
+    for variable in assigned.values():
+        variable.reset(node)
+
+    def is_reset(target: Place | Collection) -> bool:
+        return target.owner is node and not layout.is_durable(target) and target.name not in assigned
+
     for collection in layout.collections:
-        if collection.owner is node and collection.universe is None and not layout.is_durable(collection):
+        if collection.universe is None and is_reset(collection):
             # A collection without a `universe` of possible members can hold any value, so its members get
             # places as they appear. Clearing only the places known so far would be wrong when the engine
             # reuses this run in a later state, so the run reads the members.
             for element in run.members(collection):
                 run.write(layout.member_place(collection, element), collection.absent)
     for place in layout.places:
-        if place.owner is node and not layout.is_durable(place):
+        if is_reset(place):
             run.write(place, layout.default(place))
 
 

@@ -27,11 +27,15 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
+from functools import cache
+from itertools import chain, compress
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.network import NETWORK_KINDS
+from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
 from dscheck.checker.rules.slot import Observation, State
@@ -42,8 +46,10 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.network import MessageFilter
-    from dscheck.checker.notation.nodes import Node
     from dscheck.checker.rules.runs.slot_run import SlotRun
+
+Scanner = Callable[[State], list["Message"]]
+"""Returns the messages of a state that match one filter, in canonical order."""
 
 
 @dataclass(frozen=True)
@@ -132,6 +138,10 @@ class Network(ABC):
         return None
 
     @abstractmethod
+    def create_scanner(self, message_filter: MessageFilter) -> Scanner:
+        """Return a faster `select` for direct runs, which is valid until there are new slots."""
+
+    @abstractmethod
     def delivery(self, message: Message) -> Delivery:
         """Return the delivery that will consume `message`."""
 
@@ -205,6 +215,12 @@ class UnorderedNetwork(Network):
 
     def find_collection(self, message_filter: MessageFilter) -> Collection:
         return self._collection_for(message_filter)
+
+    def create_scanner(self, message_filter: MessageFilter) -> Scanner:
+        places = self._slots.sort(self._slots.group(self._collection_for(message_filter)).places)
+        positions = [self._slots[place].number for place in places]
+        messages: list[Any] = [place.key for place in places]
+        return lambda state: list(compress(messages, map(state.__getitem__, positions)))
 
     def delivery(self, message: Message) -> Delivery:
         """Return the delivery of exactly this message."""
@@ -367,18 +383,40 @@ class FifoNetwork(Network):
                 ("count", message_filter),
                 lambda queue: len(_distinct_matches(queue, message_filter)),
             )
-            for channel in run.member_places(self._collection("channels"))
+            for channel in self._list_channels(run, message_filter)
         )
 
     def select(self, run: SlotRun, message_filter: MessageFilter) -> list[Message]:
         matches = [
             message
-            for channel in run.member_places(self._collection("channels"))
+            for channel in self._list_channels(run, message_filter)
             for message in run.view(
                 channel, ("list", message_filter), lambda queue: _distinct_matches(queue, message_filter)
             )
         ]
         return sorted(matches, key=order)
+
+    def _list_channels(self, run: SlotRun, message_filter: MessageFilter) -> list[Place]:
+        """Return the channels that may hold a matching message. If the filter names one, observe no other."""
+        wanted = dict(message_filter.fields)
+        ends = wanted.get("src"), wanted.get("dst")
+        if all(isinstance(end, Node) and end.layout is self._model.layout for end in ends):
+            return [self.place_for_key(ends)]
+        return run.member_places(self._collection("channels"))
+
+    def create_scanner(self, message_filter: MessageFilter) -> Scanner:
+        channels = [self._slots[place] for place in self._slots.group(self._collection("channels")).places]
+
+        @cache
+        def list_matches(queue: Queue) -> list[tuple[Any, Message]]:
+            return [(order(message), message) for message in _distinct_matches(queue, message_filter)]
+
+        def scan(state: State) -> list[Message]:
+            queues = [slot.values[number] for slot in channels if (number := state[slot.number])]
+            matches = sorted(chain.from_iterable(map(list_matches, queues)), key=itemgetter(0))
+            return [message for _, message in matches]
+
+        return scan
 
     def delivery(self, message: Message) -> Delivery:
         """Return the delivery of the channel's head. Each channel has one for each handler."""

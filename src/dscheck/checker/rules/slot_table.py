@@ -211,12 +211,16 @@ class Slots:
             if observation in group.observations()
         )
 
-    def observed_slots(self, observation: int) -> Iterable[int]:
-        """Return the slots that an observation depends on."""
+    def find_subject(self, observation: int) -> Slot | Group:
+        """Return the slot or group that an observation reads."""
         if observation not in self._observed:
             subjects: Iterable[Slot | Group] = (*self._slots.values(), *self._groups.values())
             self._observed = {number: subject for subject in subjects for number in subject.observations()}
-        subject = self._observed[observation]
+        return self._observed[observation]
+
+    def observed_slots(self, observation: int) -> Iterable[int]:
+        """Return the slots that an observation depends on."""
+        subject = self.find_subject(observation)
         return subject.slots if isinstance(subject, Group) else (subject.number,)
 
     def updated_slot(self, operator: int) -> int:

@@ -30,9 +30,10 @@ from typing import TYPE_CHECKING
 
 from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, requesting
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.audits.dict_order import DictOrderAudit
+from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
 from dscheck.checker.rules.audits.hidden_state import audit
 from dscheck.checker.rules.audits.identity import IdentityAudit
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -54,9 +55,11 @@ from dscheck.checker.rules.runs.tracked_run import observe_state
 from dscheck.common.errors import ModelError, user_code
 
 if TYPE_CHECKING:
+    from dscheck._engine import Step as EngineStep
     from dscheck.checker.notation.marks import Declared
     from dscheck.checker.rules.reduction.permutations import PermutationTables
     from dscheck.checker.rules.reduction.transposition import Atom
+    from dscheck.common.limits import Budget
 
 
 class System(CompiledModel):
@@ -83,6 +86,11 @@ class System(CompiledModel):
         the state. `direct` says when methods run directly. `legacy` numbers the values as an old checkpoint
         did, so that it can be resumed.
         """
+        if surroundings and surroundings.may_compare_classes and not model.layout.precision.has_real_objects:
+            raise NeedsPrecision(
+                f"{model} compares type(...) with a class of containers; write isinstance(...)",
+                Precision(has_real_objects=True),
+            )
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy)
         self.dict_order_audit = DictOrderAudit(self)
@@ -139,7 +147,29 @@ class System(CompiledModel):
     def audit(self, sample: int | None = None, seconds: float | None = None) -> int:
         """Re-run stored footprints, all or a sample, to detect hidden state; return how many were run."""
         abstract = self.spec.audit(sample, seconds) if self.spec else 0
-        return abstract + audit(self, self.direct, sample, seconds, self._seed)
+        try:
+            return abstract + audit(self, self.direct, sample, seconds, self._seed)
+        finally:
+            self.model.layout.check_sharing()  # a second run of a step shows which containers are globals
+
+    def audit_precision(
+        self,
+        path: Sequence[EngineStep],
+        states: int,
+        budget: Budget,
+        mode: str = "sample",
+        scope: Scope = "reachable",
+    ) -> None:
+        """Raise NeedsPrecision if a method depends on what the states lack; see `DictOrderAudit.run`."""
+        self.model.layout.check_sharing()
+        self.dict_order_audit.run(path, states, budget, mode=mode, scope=scope)
+        if self.spec is not None:
+            self.spec.dict_order_audit.run((), states, budget, mode=mode)
+
+    def list_assumptions(self) -> list[str]:
+        """Return where the search may differ from Python, as far as it has not ruled that out."""
+        abstract = self.spec.list_assumptions() if self.spec else []
+        return [*self.dict_order_audit.describe_assumption(), *self.model.layout.describe_copies(), *abstract]
 
     # -- queries of the engine
 
@@ -149,15 +179,14 @@ class System(CompiledModel):
             for tree, state, picks in misses:
                 self.identity_audit.sample(tree, state)
                 with self.profiler.tally_of(self.instances[tree]) as tally:
+                    has_met_order = False
                     for footprint in self._branches(tree, tally.sample(observe_state(state)), picks):
                         self.python_calls += 1
                         tally.tracked_runs += 1
                         self.direct.policy.count_tracked_run(tree, footprint)
-                        # The run has seen the keys of a dict in sorted order, where Python would give the
-                        # order of insertion. The audit tests later whether that matters.
-                        if footprint.run.sorted_dicts:
-                            self.dict_order_audit.sample(tree, state, footprint.run)
+                        has_met_order |= footprint.has_met_order
                         self.add_footprint(tree, footprint)
+                self.dict_order_audit.sample(tree, state, has_met_order)
             self._update_permutations()
 
     def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
@@ -226,7 +255,8 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     create = declared.options["spec"]
     if _is_model_class(create) or not callable(create):
         raise ModelError(f"{declared}: @refines takes a function; {_suggest_refines(create)}")
-    with user_code(declared):
+    # A mapping assigns by value, so the abstract states cannot have shared containers.
+    with user_code(declared), requesting(model.layout.precision._replace(keeps_sharing=False)):
         abstract = create(model)
     if not isinstance(abstract, Model):
         raise ModelError(

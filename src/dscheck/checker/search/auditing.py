@@ -5,7 +5,7 @@ repeats some of these runs in three ways:
 
     as they were                           another outcome raises HiddenState
     with other objects for equal values    finds methods that apply `is`
-    with dicts in other orders             finds methods that depend on the order of keys
+    with dicts in other orders             raises NeedsPrecision if a method depends on the order of keys
 
 A method whose footprints are rarely reused runs *directly*, without recording any; the others are *tracked*.
 """
@@ -17,7 +17,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final
 
-from dscheck._engine import Report
+from dscheck._engine import Report, Search
+from dscheck.checker.rules.audits.dict_order import Scope, StoredStates
 from dscheck.checker.rules.audits.identity_search import IDENTITY_ADVICE, IdentitySearch
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.request import Request
@@ -50,13 +51,20 @@ class Auditor:
         self.footprints = 0
         """The number of footprints that were run again."""
         self.is_complete = False
-        self.order_warnings: tuple[str, ...] = ()
         self.identity_warnings: list[str] = []
         self.needs_tracked_runs = False
         """Whether the search must be repeated with `direct="off"`."""
 
-    def run(self, system: System, report: Report | SymbolicReport) -> None:
+    def run(self, system: System, report: Report | SymbolicReport, search: Search | None) -> None:
+        """`search` has the states of an explicit search, if it keeps them."""
         audit = self._request.audit
+        scope: Scope = "reachable"
+        if search is not None and isinstance(report, Report):
+            scope = StoredStates(sum(report.stored), search.state)
+        try:
+            system.audit_precision(report.trace, report.states, self._budget, audit, scope)
+        except KeyboardInterrupt:  # the verdict lists what is untested as an assumption
+            return
         if audit == "none":
             if _audits_direct_runs.get() and _has_run_directly(system):
                 self._audit_identity(system, report)
@@ -67,7 +75,6 @@ class Auditor:
                 AUDIT_SAMPLE_SIZE if audit == "sample" else None, self._budget.seconds_left
             )
             self._audit_identity(system, report)
-            self.order_warnings = tuple(system.dict_order_audit.find_warnings(report.trace, self._budget))
         except KeyboardInterrupt:  # the result of the search remains valid
             return
         self.footprints, self.is_complete = footprints, not self._budget.is_expired

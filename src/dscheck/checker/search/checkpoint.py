@@ -49,6 +49,7 @@ from dscheck._compat.translation import translate_names
 from dscheck._engine import LevelDiffers, ModelChanged, read_level_sizes
 from dscheck.checker.notation.copies import CopyMismatch
 from dscheck.checker.notation.model import Model, with_revision
+from dscheck.checker.notation.precision import Precision
 from dscheck.checker.notation.revisions import find_revision
 from dscheck.common.errors import DscheckError, ModelError
 from dscheck.common.files import atomic_write
@@ -74,6 +75,12 @@ _MANIFEST_SHAPE: Final = {
     "expected_levels?": [int],
     "corrections?": {"*": int},
     "failed_properties?": [str],
+    "precision?": {
+        "ordered": [str],
+        "has_real_objects": bool,
+        "keeps_sharing": bool,
+        "keeps_all_orders": bool,
+    },
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
 """The manifest's fields; "?" marks an optional one.
@@ -232,6 +239,26 @@ class Checkpoint:
         """Discard all states, because the search restarts with fewer properties."""
         self._discard_states()
         self._manifest["failed_properties"] = failed_properties
+        self._save()
+
+    @property
+    def precision(self) -> Precision:
+        """What the stored states record about order and sharing."""
+        stored = self._manifest.get("precision", {"ordered": ()})
+        flags = {name: stored[name] for name in Precision._fields if name in stored}
+        return Precision(**flags)._replace(ordered=frozenset(stored["ordered"]))
+
+    def restart_with(self, precision: Precision) -> None:
+        """Start again, because the states lack something that the model depends on.
+
+        The files of an earlier release are kept.
+        """
+        stored = precision._asdict() | {"ordered": sorted(precision.ordered)}
+        if self._manifest.get("encoding", 1) < _ENCODING:
+            self._open_subfolder(precision=stored)
+            return
+        self._discard_states()
+        self._manifest["precision"] = stored
         self._save()
 
     def _discard_states(self) -> None:

@@ -99,6 +99,8 @@ def build_counterexample(
             path_system, path, engine_finding = (
                 minimize_path(system, report) if minimize else (system, report.trace, report.finding)
             )
+            if path != report.trace:
+                path_system.dict_order_audit.check_path(path)
             trace = build_trace(path_system, path, engine_finding)  # with the violation, it also slices
             return Counterexample(
                 trace, explain_operations(build_finding(path_system, path, engine_finding), trace)

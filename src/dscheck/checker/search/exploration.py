@@ -27,7 +27,7 @@ from dscheck._engine import Report, Search
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.properties import LIVENESS, TEMPORAL
 from dscheck.checker.notation.views import VIEW
-from dscheck.checker.rules.audits.surroundings import Surroundings, prepared
+from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.system import System
 from dscheck.checker.search.auditing import Auditor
 from dscheck.checker.search.checkpoint import Checkpoint, storage_options
@@ -79,7 +79,7 @@ class Exploration:
         self._engine_budget = Budget(Limits(seconds=self._seconds and self._seconds * share))
         self._model, self._request, self._workers = model, request, workers
         self._checkpoint, self._pool = checkpoint, pool
-        self._surroundings = prepared.get() or Surroundings(model)
+        self._surroundings = Surroundings.find(model)
         """Watches what the model can reach outside its state, such as globals and random generators.
 
         For searches in several threads, it is `prepared` before any of them begins.
@@ -125,7 +125,7 @@ class Exploration:
                     self._audit_view(report, liveness)
                 # To the engine, a limit may look like Ctrl-C. `resolve_stop` gives the true reason.
                 stop = self._budget.resolve_stop(report.stop if liveness is None else liveness.stop)
-                self._auditor.run(self._system, report)
+                self._auditor.run(self._system, report, self._search if self._keeps_states else None)
         except LimitReached as reached:
             stop = stop or reached.limit
         except KeyboardInterrupt:

@@ -1,12 +1,14 @@
 """`explore`: the public function that searches a model.
 
 It sets up the model, validates the options, and starts an `Exploration` for each engine, which does the
-search itself. In three cases the search is repeated:
+search itself. In four cases the search is repeated:
 
 * A user's subclass of a catalogue model violates an *advisory* property, one that the catalogue added later
   and that subclasses need not satisfy. The next search leaves it out; see `omissions`.
 * The model compares values with `is`, and methods have run directly, that is, without a record of what they
   read. The next search records every run, so that it can be checked.
+* The model depends on the order of a dict's keys, or changes a shared container. The next search records that
+  in its states; see notation/precision.py.
 * A checkpoint of an earlier release numbers values differently, or needs another kind of copies of nodes.
 
 The options are split into a `Request`, which says what to search, and `RunOptions`, such as the number of
@@ -27,6 +29,7 @@ from dscheck._compat import aliases
 from dscheck.checker.notation.copies import CopyMismatch, uses_live_copies
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import resolve_parameters
+from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.properties import TEMPORAL
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.direct.policy import Direct
@@ -281,6 +284,7 @@ class _Search:
         with self._open_checkpoint(model, request) as checkpoint:
             # A checkpoint supplies the model to resume, and the advisory properties that have already failed.
             model = checkpoint.model if checkpoint else model
+            model = with_precision(model, checkpoint.precision) if checkpoint else model
             failed = checkpoint.failed_properties if checkpoint else []
             budget = self._start_budget(request)
             while True:
@@ -292,7 +296,13 @@ class _Search:
                     from dscheck.checker.search.walk_parts import DividedWalks
 
                     exploration = DividedWalks(model, current, budget, self._threads, self._pool)
-                result = _run_with_fitting_copies(exploration, checkpoint, progress)
+                try:
+                    result = _run_with_fitting_copies(exploration, checkpoint, progress)
+                except NeedsPrecision as error:
+                    model = with_precision(model, raise_precision(model.layout.precision, error))
+                    if checkpoint is not None:
+                        checkpoint.restart_with(model.layout.precision)
+                    continue
                 if result is None:  # the checkpoint has prepared another attempt
                     assert checkpoint is not None
                     failed = checkpoint.failed_properties

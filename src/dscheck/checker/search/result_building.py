@@ -209,8 +209,8 @@ class FinishedSearch:
 
     def _list_warnings(self, report: Report | SymbolicReport, finding: Finding | None) -> tuple[str, ...]:
         if finding:
-            return self.auditor.order_warnings
-        return (*self.auditor.order_warnings, *self.auditor.identity_warnings, *self._find_mistakes(report))
+            return ()
+        return (*self.auditor.identity_warnings, *self._find_mistakes(report))
 
     def _find_mistakes(self, report: Report | SymbolicReport) -> tuple[str, ...]:
         mistakes = find_mistakes(

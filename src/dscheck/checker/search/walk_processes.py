@@ -13,6 +13,7 @@ from contextlib import closing
 from mmap import mmap
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.search.walk_totals import COUNTERS, Part, name_stop
 from dscheck.common.errors import DscheckError, HiddenState, ModelError
 from dscheck.common.jobs import ProcessPool
@@ -93,6 +94,8 @@ class WalkProcesses:
         try:
             return self._take_part(numbers)
         except DscheckError as error:
+            if isinstance(error, NeedsPrecision):
+                return Part(numbers, None, error=NeedsPrecision(str(error), error.precision))
             cls = HiddenState if isinstance(error, HiddenState) else ModelError
             return Part(numbers, None, error=cls(str(error)))
 

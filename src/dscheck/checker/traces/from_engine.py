@@ -30,6 +30,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.messages import format_route
 from dscheck.checker.notation.nodes import Node
@@ -225,14 +226,12 @@ def read_variables(system: System, state: State) -> dict[Place | Collection, Any
     values: dict[Place | Collection, Any] = {}
     for place, value in system.view(state).variables():
         # For a collection, this only reserves its position in `values`. The next loop sets its value.
-        values[place.within or place] = value
+        values[place.within or place] = unpack(value)
         if place.within is not None and value:
             members[place.within].append((place.key, value))
     for collection, entries in members.items():
         is_set = collection.empty is None
-        values[collection] = (
-            frozenset(key for key, _ in entries) if is_set else join_entries(collection, entries)
-        )
+        values[collection] = frozenset(key for key, _ in entries) if is_set else _join(collection, entries)
     return values
 
 
@@ -255,8 +254,13 @@ def format_variables(system: System, state: State) -> dict[str, str]:
         if collection.empty is None:  # a set; the members of a finite type keep their declared order
             values[str(collection)] = f"{{{', '.join(format_value(key) for key, _ in entries)}}}"
         else:
-            values[str(collection)] = format_value(join_entries(collection, entries))
+            values[str(collection)] = format_value(_join(collection, entries))
     return values
+
+
+def _join(collection: Collection, entries: list[tuple[Any, Any]]) -> dict[Any, Any]:
+    by_key = dict(entries)
+    return join_entries(collection, [(name, by_key[name]) for name in collection.sort(by_key)])
 
 
 def display_name(place: Place) -> str:

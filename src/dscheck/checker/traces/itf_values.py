@@ -21,8 +21,9 @@ from functools import lru_cache
 from inspect import signature
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import MAX_DEPTH, format_value, in_order
 
 if TYPE_CHECKING:
@@ -77,6 +78,7 @@ def encode_value(value: Any) -> Any:
 
 
 def _encode(value: Any, depth: int) -> Any:
+    value = unpack(value)
     if (name := get_name(value)) is not None:
         return name
     if isinstance(value, bool | str):

@@ -18,13 +18,16 @@ the model with fixed arguments.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import Model, with_revision
+from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, PROPERTIES, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision, find_needed_revision
+from dscheck.checker.notation.values import format_value, sort_entries
 from dscheck.checker.rules.instances import STEPS
 from dscheck.checker.rules.system import System
 from dscheck.checker.traces.finding import Finding
@@ -34,8 +37,9 @@ from dscheck.checker.traces.pictures.page import render_evidence, render_trace_p
 from dscheck.checker.traces.reproduce import reproduce_finding
 from dscheck.checker.traces.saved_results import read_saved_revision, read_saved_trace
 from dscheck.checker.traces.terminal import format_counterexample, list_facts
-from dscheck.checker.traces.trace import Step, Trace
+from dscheck.checker.traces.trace import Step, Trace, TraceMessage
 from dscheck.common.errors import HiddenState
+from dscheck.common.limits import Budget, Limits
 from dscheck.common.outcome import Outcome
 from dscheck.common.report.tree import Fact, Facts, Figure, Preformatted, Report
 from dscheck.common.verdict import Verdict
@@ -43,6 +47,8 @@ from dscheck.common.verdict import Verdict
 if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
     from dscheck.checker.rules.slot import State
+
+_MAX_BRANCHES: Final = 4_096
 
 
 @dataclass(frozen=True)
@@ -127,7 +133,7 @@ def replay_saved(saved: Mapping[str, Any], model: Model, source: object) -> Repl
     selected = translate(saved.get("request", {}).get("properties"), "properties")
     if revision := find_needed_revision(type(model), read_saved_revision(saved)):
         model = with_revision(model, revision)
-    return _Replayer(model, trace, finding, None if selected is None else set(selected)).run()
+    return replay_trace(model, trace, finding, None if selected is None else set(selected))
 
 
 def retrace(
@@ -160,8 +166,19 @@ def retrace(
     kind = kinds.get(breaks, "deadlock" if breaks == "deadlock" else "fault")
     if kind == "refines" and not steps:
         kind = "initial"  # the abstract model did not allow the initial state
-    outcome = _Replayer(model, Trace(start or {}, (), trace_steps, loop=loop), Finding(kind, breaks)).run()
+    outcome = replay_trace(model, Trace(start or {}, (), trace_steps, loop=loop), Finding(kind, breaks))
     return replace(outcome, differences=())  # labels carry no effects to compare with
+
+
+def replay_trace(
+    model: Model, trace: Trace, finding: Finding, selected: Collection[str] | None = None
+) -> Replay:
+    """Take the steps of a trace as Python does, with every dict in its order of insertion."""
+
+    def run(model: Model) -> Replay:
+        return _Replayer(model, trace, finding, selected).run()
+
+    return call_precisely(run, with_precision(model, Precision(keeps_all_orders=trace.loop is None)))
 
 
 class _Replayer:
@@ -184,13 +201,14 @@ class _Replayer:
         self._path.append((-1, [], list(start)))
         current = format_variables(self._system, start)
         for name, value in self._trace.start.items():
-            if name in current and current[name] != value:
+            if name in current and sort_entries(current[name]) != sort_entries(value):
                 self._differences.append(f"at the start {name} is {current[name]} instead of {value}")
         obstacle = None
         for saved in self._trace.steps:
             obstacle = self._take_step(saved)
             if obstacle is not None:
                 break
+        self._system.audit_precision(self._path, len(self._path), Budget(Limits()))
         violation = None
         if not obstacle:
             violation = reproduce_finding(self._system, self._path, self._finding, self._trace.loop)
@@ -210,10 +228,15 @@ class _Replayer:
         The model may have changed, so none need be equal. The one with the most equal variables wins, and
         equal messages in flight break a tie.
         """
-        saved, sent = self._trace.start.items(), Counter(self._trace.in_flight)
+        saved, sent = (
+            {(name, sort_entries(text)) for name, text in self._trace.start.items()},
+            Counter(self._trace.in_flight),
+        )
 
         def similarity(start: State) -> tuple[int, bool]:
-            same = saved & format_variables(self._system, start).items()
+            same = saved & {
+                (name, sort_entries(text)) for name, text in format_variables(self._system, start).items()
+            }
             return len(same), count_messages(self._system, start) == sent
 
         return max(self._system.initial, key=similarity)
@@ -231,22 +254,35 @@ class _Replayer:
             if instance.kind not in STEPS or not saved.label.startswith(instance.name):
                 continue
             try:
-                after, occurrence = self._system.apply_step(tree, state, saved.picks)
+                picks = self._find_picks(tree, state, saved)
+                after, occurrence = self._system.apply_step(tree, state, picks)
             except HiddenState:  # the step now makes fewer choices, or has fewer options
                 if instance.label() == saved.label:
                     obstacle = f"{saved.label} can no longer choose {', '.join(saved.chosen)}"
                 continue
-            if occurrence.label != saved.label:
+            if sort_entries(occurrence.label) != sort_entries(saved.label):
                 continue
             if occurrence.enabled and occurrence.exception is None:
-                self._path.append((tree, list(saved.picks), after))
-                self._record_differences(
-                    saved, build_step(self._system, occurrence, state, after, saved.picks)
-                )
+                self._path.append((tree, list(picks), after))
+                self._record_differences(saved, build_step(self._system, occurrence, state, after, picks))
                 return None
             raised = occurrence.exception
             obstacle = f"{saved.label} raises {raised!r}" if raised else f"{saved.label} is not enabled"
         return obstacle
+
+    def _find_picks(self, tree: int, state: State, saved: Step) -> Sequence[int]:
+        """Return the picks that give the saved choices. Options from a dict may be in another order now."""
+        if saved.chosen and self._system.model.layout.precision.keeps_all_orders:
+            wanted = list(map(sort_entries, saved.chosen))
+            runs = (footprint.run for footprint in islice(self._system.runs(tree, state), _MAX_BRANCHES))
+            same = [
+                run.picks
+                for run in runs
+                if [sort_entries(format_value(option)) for option in run.chosen] == wanted
+            ]
+            if same and list(saved.picks) not in same:
+                return same[0]
+        return saved.picks
 
     def _record_differences(self, saved: Step, current: Step) -> None:
         number = len(self._path) - 1
@@ -284,10 +320,16 @@ def _diff_steps(saved: Step, current: Step) -> Iterator[str]:
         old, new = old_changes.get(variable), new_changes.get(variable)
         if new is None:
             yield f"{variable} no longer becomes {old_changes[variable].after}"
-        elif old is None or old.after != new.after:
+        elif old is None or sort_entries(old.after) != sort_entries(new.after):
             yield f"{variable} becomes {new.after}" + (f" instead of {old.after}" if old else "")
     old_events, new_events = saved.operations, current.operations
     yield from (f"no longer recorded: {event}" for event in old_events if event not in new_events)
     yield from (f"newly recorded: {event}" for event in new_events if event not in old_events)
-    yield from (f"no longer sends {message}" for message in saved.sent if message not in current.sent)
-    yield from (f"sends {message}" for message in current.sent if message not in saved.sent)
+    yield from (
+        f"no longer sends {message}" for message in saved.sent if not _is_among(message, current.sent)
+    )
+    yield from (f"sends {message}" for message in current.sent if not _is_among(message, saved.sent))
+
+
+def _is_among(message: TraceMessage, others: Iterable[TraceMessage]) -> bool:
+    return sort_entries(str(message)) in (sort_entries(str(other)) for other in others)

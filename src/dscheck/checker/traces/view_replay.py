@@ -22,8 +22,8 @@ from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.properties import COUNTED
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.rules.instances import PREDICATES, STEPS
 from dscheck.checker.rules.reduction.quotient import Quotient
 from dscheck.checker.rules.runs.footprint import DISABLED

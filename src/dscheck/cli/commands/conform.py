@@ -18,6 +18,8 @@ from typing import Annotated, Any, Final
 
 import click
 
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import Precision, call_precisely, with_precision
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import request_options
 from dscheck.cli.options.models import (
@@ -39,6 +41,7 @@ from dscheck.testing.model_based.cover import CoverKind, CoverOptions
 from dscheck.testing.model_based.driver import Mismatch
 from dscheck.testing.model_based.export import RUN_FILE, export_runs
 from dscheck.testing.model_based.program_driver import ProgramDriver
+from dscheck.testing.model_based.result import Conformance
 from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 
 _PROGRAM: Final = "dscheck.program"
@@ -164,16 +167,21 @@ def conform(ctx: click.Context, /, **options: Any) -> None:
     output_files = _outputs.pop_files(options, inputs=[Path(word) for word in program if isfile(word)])
     cover = CoverOptions(kind=request.cover, budget=request.budget, depth=request.depth)
     strictness = Account(allow_vacuous=request.allow_vacuous, strict=request.strict)
-    with located_errors(model):
+
+    def check(instance: Model) -> Conformance:
         # The walker produces runs of the model, and the driver performs them through the adapter.
-        walker = ModelWalker(model(**params), request.faults)
+        if itf is not None:  # no implementation is compared, so the runs themselves must be Python's
+            instance = with_precision(instance, Precision(keeps_all_orders=True))
+        walker = ModelWalker(instance, request.faults)
         _check_faults(walker)
         if itf is not None:
-            result = export_runs(walker, cover, itf, strictness)
-        else:
-            search = partial(_search_mismatch, count=request.walks, random=Random(request.seed))
-            with closing(ProgramDriver(walker, program, request.timeout, request.guards)) as driver:
-                result = check_conformance(walker, driver, cover, search, strictness)
+            return export_runs(walker, cover, itf, strictness)
+        search = partial(_search_mismatch, count=request.walks, random=Random(request.seed))
+        with closing(ProgramDriver(walker, program, request.timeout, request.guards)) as driver:
+            return check_conformance(walker, driver, cover, search, strictness)
+
+    with located_errors(model):
+        result = call_precisely(check, model(**params))
     result = name_as_typed(ctx, result)
     show(result.lines(), err=_outputs.uses_stdout(output_files))
     _outputs.write(result, output_files)

@@ -155,11 +155,13 @@ def account_for_comparison(comparison: Comparison) -> Account:
     """Return the account of what was compared, and of the variables and guards that were not."""
     walker, counts = comparison.walker, comparison.counts
     # A model counts its faults in variables, in order to bound them. An implementation has no such variables.
-    fault_counters = set(map(str, walker.model.layout.budgets.values()))
+    # Nor does it have those that record sharing and the order of keys.
+    layout = walker.model.layout
+    built_in = set(map(str, (*layout.budgets.values(), *layout.table_orders.values(), layout.links)))
     uncompared = [
         name
         for name in walker.decode_variables(walker.initial[0])
-        if name not in {*comparison.compared, *fault_counters}
+        if name not in {*comparison.compared, *built_in}
     ]
     # `SENT` is a pseudo-variable with the messages that the last step sent. It is expected only if the model
     # has message handlers.

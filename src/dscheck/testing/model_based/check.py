@@ -57,6 +57,7 @@ def check_conformance(
             which decide which entries are obstacles.
 
     Raises:
+        NeedsPrecision: If the caller must repeat the test with a more precise model.
         ProtocolError: If the adapter is invalid. The message ends with the run that showed it.
     """
     cover = Cover(walker, replace(options, guards=driver.guards))
@@ -76,14 +77,13 @@ def check_conformance(
         steps = (line.text for line in format_trace(walker.build_trace(comparison.position)))
         raise ProtocolError(*error.format_lines(), "", "the run so far:", *steps) from None
     if mismatch is not None:
-        return _report_mismatch(comparison, _shorten(comparison, mismatch, search))
+        mismatch = _shorten(comparison, mismatch, search)
+        _audit_walk(comparison, mismatch.walk)
+        return _report_mismatch(comparison, mismatch)
 
     account = account_for_cover(walker, cover) + account_for_comparison(comparison) + strictness
-    # A model sees a dict's keys in sorted order. The audit repeats steps with other orders, and warns if that
-    # changes their outcome.
-    audit = walker.system.dict_order_audit
-    warnings = (*driver.finish(), *audit.find_warnings((), Budget(Limits())))
-    account += Account(assumptions=tuple(audit.describe_assumption()), warnings=warnings)
+    walker.system.audit_precision((), walker.paths.run_count, Budget(Limits()))
+    account += Account(assumptions=tuple(walker.system.list_assumptions()), warnings=tuple(driver.finish()))
     verdict, model = account.verdict(complete=True), walker.model
     headline = f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
     if verdict is not Verdict.HOLDS:
@@ -119,30 +119,24 @@ def _shorten(comparison: Comparison, mismatch: Mismatch, search: RandomSearch) -
 def _report_mismatch(comparison: Comparison, mismatch: Mismatch) -> Conformance:
     """Return the result for a mismatch.
 
-    A hang is undecided, because the adapter may only be slow. So is a run that depends on the order of a
-    dict's keys, because the implementation may have them in another order.
+    A hang is undecided, because the adapter may only be slow.
     """
     model, count = comparison.walker.model, plural(len(mismatch.walk.calls), "step")
-    name, warnings = comparison.driver.name, _find_order_dependence(comparison, mismatch.walk)
-    headline = f"{name} {mismatch.kind} {model} after {count}"
-    if warnings:
-        headline = f"whether {name} conforms to {model} is undecided: {warnings[0]}"
+    headline = f"{comparison.driver.name} {mismatch.kind} {model} after {count}"
     return Conformance(
-        verdict=Verdict.UNDECIDED if warnings or mismatch.kind == HANGS else Verdict.VIOLATED,
+        verdict=Verdict.UNDECIDED if mismatch.kind == HANGS else Verdict.VIOLATED,
         headline=headline,
         model=type(model).__name__,
         params=model.params,
         former_names=find_former_names(type(model)),
         trace=comparison.walker.build_trace(mismatch.walk),
         reasons=tuple(mismatch.details),
-        account=Account(warnings=warnings),
     )
 
 
-def _find_order_dependence(comparison: Comparison, walk: Walk) -> tuple[str, ...]:
-    """Return a warning for each step of a walk, or guard at its end, that depends on a dict's key order."""
+def _audit_walk(comparison: Comparison, walk: Walk) -> None:
+    """Raise NeedsPrecision if a step of a walk, or a guard at its end, depends on the order of keys."""
     walker, last = comparison.walker, walk.states[-1]
     guarded = walker.list_guarded(last, comparison.driver.guards) if comparison.driver.guards else []
     runs = [(call.tree, state) for call, state in zip(walk.calls, walk.states, strict=False)]
-    runs += [(call.tree, last) for call in guarded]
-    return tuple(walker.system.dict_order_audit.check(runs, Budget(Limits())))
+    walker.system.dict_order_audit.check([*runs, *((call.tree, last) for call in guarded)])

@@ -19,8 +19,9 @@ from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.messages import Message
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value, in_order
 from dscheck.checker.traces.itf_values import get_name, list_fields
 
@@ -30,6 +31,7 @@ TYPE_FIELD: Final = "@type"
 
 def to_json(value: Any) -> Any:
     """Convert a value of the model. What JSON cannot express becomes the text that traces show."""
+    value = unpack(value)
     if (name := get_name(value)) is not None:
         return name
     if value is None or isinstance(value, int | str) or (isinstance(value, float) and math.isfinite(value)):
@@ -56,6 +58,7 @@ def _format_key(key: Any) -> str:
 
 def matches(value: Any, data: Any) -> bool:
     """Return whether JSON data stand for a value. A set may be in any order, and `true` is not 1."""
+    value = unpack(value)
     # A node or a member of an enum is compared by its name, even if it has fields or items.
     if get_name(value) is None:
         if (parts := _list_parts(value)) is not None:

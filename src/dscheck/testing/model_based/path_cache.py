@@ -63,9 +63,9 @@ class PathCache:
         while (picks := footprints[-1].next_picks(0)) is not None:
             footprints.append(self._system.run(tree, observe, picks))
         self.run_count += len(footprints)
-        # Keep samples for a later warning about methods that depend on the order of a dict's keys.
-        for footprint in footprints:
-            self._system.dict_order_audit.sample(tree, state, footprint.run)
+        self._system.dict_order_audit.sample(
+            tree, state, any(footprint.has_met_order for footprint in footprints)
+        )
 
         # Add one branch for each observation. A deterministic method makes the same next observation after
         # the same earlier results. So if the tree has something else there, the method is not deterministic.

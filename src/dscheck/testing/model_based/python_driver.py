@@ -27,9 +27,10 @@ from traceback import format_exception_only
 from typing import Any, Final
 
 from dscheck._compat.translation import map_method_names
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.traces.itf_values import list_fields
 from dscheck.common.errors import DscheckError
@@ -164,6 +165,7 @@ class PythonDriver(Driver):
 
 def _name_nodes(value: Any) -> Any:
     """Return a form of a value in which nodes equal their names, also in the fields of records."""
+    value = unpack(value)
     if isinstance(value, Node):
         return value.name
     if isinstance(value, dict):

@@ -16,17 +16,15 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Sequence
-from copy import deepcopy
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 from zlib import crc32
 
-from dscheck.checker.notation.frozen import FrozenMapping
-from dscheck.checker.notation.introspection import rebuild
+from dscheck.checker.notation.codec import pack, unpack
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.rules.instances import STEPS, Instance
 from dscheck.checker.rules.runs.footprint import DISABLED
@@ -267,29 +265,17 @@ class ModelWalker:
 
 def to_plain(value: Any) -> Any:
     """Convert a model's value to plain Python data, with nodes replaced by their names."""
+    value = unpack(value)
     if isinstance(value, Node):
         return value.name
     if type(value) is tuple:
         return tuple(map(to_plain, value))
     if type(value) is frozenset:
-        return frozenset(map(_to_hashable, value))
+        return frozenset(map(to_plain, value))
     if isinstance(value, dict):
-        return {_to_hashable(key): to_plain(entry) for key, entry in value.items()}
+        return {to_plain(key): to_plain(entry) for key, entry in value.items()}
     if isinstance(value, Items | list | deque):
         return list(map(to_plain, value))
     if isinstance(value, set):
-        return set(map(_to_hashable, value))
-    return deepcopy(value) if _has_dict(value) else value  # an adapter may change a dict in a message
-
-
-def _to_hashable(value: Any) -> Any:
-    """Like `to_plain`, but keep a value with a frozen dict, because a plain dict cannot be hashed."""
-    return value if _has_dict(value) else to_plain(value)
-
-
-def _has_dict(value: Any) -> bool:
-    """Return whether a value contains a frozen dict at any depth.
-
-    `rebuild` maps a function over all parts, and returns the same object if no part was replaced.
-    """
-    return rebuild(value, lambda part: None if isinstance(part, FrozenMapping) else part) is not value
+        return set(map(to_plain, value))
+    return unpack(pack(value, "a value"))  # a copy, since an adapter may change a container in a record

@@ -175,8 +175,7 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"values taken from the log: {', '.join(trusted)}"
     if note := describe_former_revision(type(attempt.model)):
         yield note
-    # The model's methods find the keys of a dict in sorted order. `order_audit` notes where they rely on it.
-    yield from attempt.interpreter.context.order_audit.describe_assumption()
+    yield from attempt.model.layout.describe_copies()
     if request.hidden:
         yield describe_hidden(attempt)
     if request.follows_time:
@@ -200,7 +199,6 @@ def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.comparison.omitted_entries.items():
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
-    yield from attempt.interpreter.context.order_audit.warnings.values()
     # Time stamps that go back are found in two ways: `first_late_line` for several logs, and `descents` for
     # one. A field that goes back in more than the share `MAX_DESCENTS` of the lines is no time stamp.
     if reader.first_late_line:

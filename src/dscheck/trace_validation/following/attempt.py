@@ -8,7 +8,7 @@ The first pass takes two shortcuts. They cannot make a wrong log fit, but may lo
   log shows two receipts, the second then finds no message.
 
 So if the first pass finds no run, and a shortcut may be the reason, `search_fully` makes further passes
-without it. Before a mismatch is reported, `find_unlogged_cause` and `find_order_dependence` look for two more
+without it. Before a mismatch is reported, `find_unlogged_cause` and `may_need_other_order` look for two more
 harmless explanations.
 
 Terms:
@@ -30,6 +30,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.search.diagnostics.profile import Counters
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
@@ -70,8 +71,7 @@ class Attempt:
     def __init__(self, model: Model, request: Request, budget: Budget) -> None:
         self.model, self.request, self._budget = model, request, budget
         self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]
-        context = Context.create(model, request.properties)
-        context.order_audit.checks_all = request.audits_all_runs
+        context = Context.create(model, request.properties, compares_order=request.compares_order)
         self.interpreter = Interpreter(
             context,
             request.properties,
@@ -110,7 +110,7 @@ class Attempt:
         except KeyboardInterrupt as interrupt:
             self.was_interrupted = True
             self.stop = describe_interrupt(interrupt)
-        except (Restart, HistoryError):
+        except (Restart, HistoryError, NeedsPrecision):
             raise
         except BaseException as error:
             # An error of the model or of the user's mapping gets the log's current line, unless it has a
@@ -270,25 +270,13 @@ def find_unlogged_cause(attempt: Attempt, budget: Budget) -> str:
     return ""
 
 
-def find_order_dependence(attempt: Attempt, budget: Budget) -> list[str]:
-    """Return warnings if a mismatch may come from the order of a dict's keys.
+def may_need_other_order(attempt: Attempt) -> bool:
+    """Return whether a mismatch may come from merging states that differ in the order of a dict's keys.
 
-    The model sees the keys sorted, unlike the logged program. The *audit* executes a method again with other
-    orders of the keys, and warns if that makes a difference. Usually it tests only a sample of the
-    executions. If it has left some out and found nothing, the search is repeated with an audit of all.
+    The states that remain are real ones, so a log that fits needs no such test.
     """
-    audit = attempt.interpreter.context.order_audit
-    if audit.has_unchecked_runs and not audit.warnings:
-        request = replace(
-            attempt.request,
-            keep_run=False,
-            failures={},
-            last_event=attempt.furthest + 1,
-            audits_all_runs=True,
-        )
-        with suppress(DscheckError):
-            audit = _search_with_copies(attempt.model, request, budget).interpreter.context.order_audit
-    return list(audit.warnings.values())
+    context = attempt.interpreter.context
+    return context.order.was_ignored and context.scans.has_listed_keys
 
 
 def _logs_show_any(attempt: Attempt, steps: list[str]) -> bool:

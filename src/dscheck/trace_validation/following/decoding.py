@@ -22,7 +22,7 @@ dropped. A move has these fields:
 from __future__ import annotations
 
 import re
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -138,9 +138,8 @@ def _summarize_entries(move: Move, cell: Cell, after: Any) -> str:
     """Format a move's changes to a dict, as in `next[s2]: 1 => 2`, without examining its other entries.
 
     The result is empty for other variables, and for an `OrderedDict`, whose order may have changed too.
-    `cell.empty` is the empty dict of the variable's class.
     """
-    if type(after) is not Entries or isinstance(cell.empty, OrderedDict):
+    if type(after) is not Entries or cell.has_positions:
         return ""
     keys = sorted((place.key for place in move.entries if place.within is cell), key=order)
     old, new = (

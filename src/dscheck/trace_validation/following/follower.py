@@ -37,6 +37,7 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import with_revision
+from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
 from dscheck.checker.notation.revisions import list_missing_properties
 from dscheck.checker.search.omissions import may_fail
 from dscheck.common.account import Account, Doubt, Guess
@@ -47,8 +48,8 @@ from dscheck.common.verdict import Verdict
 from dscheck.trace_validation.following.accounting import describe_hidden
 from dscheck.trace_validation.following.attempt import (
     Attempt,
-    find_order_dependence,
     find_unlogged_cause,
+    may_need_other_order,
     search_fully,
 )
 from dscheck.trace_validation.following.conclusion import Conclusion, describe_interruption
@@ -84,6 +85,9 @@ def follow_logs(model: Model, request: Request, budget: Budget) -> Validation:
             if scans_first:
                 _scan(Attempt(model, request, budget))
             result = _follow_without_failed_advisory(model, request, budget)
+        except NeedsPrecision as error:
+            model = with_precision(model, raise_precision(model.layout.precision, error))
+            continue
         except Restart as restart:
             try:
                 if restart.revision is not None:
@@ -184,9 +188,9 @@ def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Valid
         return conclusion.describe_undecided(
             f"the log shows no {noun}, and some could explain this line", [advice]
         )
-    # The model sees the keys of a dict sorted, unlike the logged program. That may cause the mismatch.
-    if dependences := find_order_dependence(attempt, budget):
-        return conclusion.describe_undecided(dependences[0], dependences[1:])
+    if may_need_other_order(attempt):
+        ordered = replace(attempt.request, compares_order=True)
+        return _conclude(search_fully(attempt.model, ordered, budget), extra_account, budget)
     return conclusion.describe_mismatch(search.dead_end)
 
 

@@ -108,9 +108,11 @@ class Renderer:
     def _map_entries(self, function: Callable[[Any], Any], cell: Cell, entries: Entries) -> list[Any]:
         """Apply a function to each item of a dict, in order."""
         if id(entries) not in self._sorted:
+            stored = entries.items()
+            if cell.has_positions:
+                stored.sort(key=lambda item: item[1][1])
             self._sorted[id(entries)] = [
-                self._items.setdefault((id(item[0]), id(item[1])), item)
-                for item in decode(cell, entries).items()
+                self._items.setdefault((id(name), id(entry[0])), (name, entry[0])) for name, entry in stored
             ]
         return self._map(function, self._sorted[id(entries)])
 

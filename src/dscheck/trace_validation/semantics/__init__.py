@@ -6,6 +6,6 @@ point. It finds the steps that the reading may mean (`candidates`, `steps`, `arg
 `matching`) and the sent messages (`sends`). Then it checks the `invariants`. `mismatch` explains a failure to
 the `observer`, and `guesses` counts what the log left open.
 
-`state` and `large_values` store states so that a step costs only what it touches. `scans` and `dict_order`
-warn of slow methods, and of those that depend on the order of a dict.
+`state` and `large_values` store states so that a step costs only what it touches. `scans` warns of slow
+methods.
 """

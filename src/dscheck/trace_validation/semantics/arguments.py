@@ -20,17 +20,19 @@ from __future__ import annotations
 
 import ast
 import sys
+from collections import deque
 from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
+from dataclasses import is_dataclass
 from decimal import Decimal
 from itertools import product
 from math import isfinite
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
-from dscheck.checker.notation.frozen import freeze
+from dscheck.checker.notation.codec import pack
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.quantifiers import universe, unwrap
+from dscheck.checker.notation.quantifiers import CONTAINERS, DICTS, list_field_types, universe, unwrap
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.matching import ATOMS, NUMBER, PARSE_ERRORS, describe, matches
 
@@ -90,7 +92,7 @@ class Parameter:
     def _convert(self, step: str, logged: Any) -> Sequence[Any]:
         """Convert a logged argument to a type whose values cannot be listed, or raise LogError."""
         if values := _read_value(self._annotation, logged, self._layout):
-            return values
+            return [pack(value, f"the argument {self.name} of {step}") for value in values]
         kind = unwrap(self._annotation)
         name = kind.__name__ if isinstance(kind, type) else str(kind)
         if logged is ... or callable(logged):
@@ -108,8 +110,7 @@ class Parameter:
 def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
     """Return the values of a type that a logged value describes.
 
-    The model's declaration has been validated, so a type that is not finite is int, float or str, or a union,
-    tuple, frozenset or dict of valid types.
+    The model's declaration has been validated by `is_plain_data`. The values are not frozen yet.
     """
     if annotation is type(logged) and annotation in (int, str):
         return [logged]
@@ -124,40 +125,65 @@ def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
         values = [value for part in get_args(annotation) for value in _read_value(part, logged, layout)]
         # Prefer a value that needs no conversion: for `int | str`, "41" stays a string.
         return [value for value in values if type(value) is type(logged)] or values
-    if get_origin(annotation) is not None:
+    if (get_origin(annotation) or annotation) in CONTAINERS:
         return _read_container(annotation, logged, layout)
+    if annotation is Any or annotation is object:
+        return [logged]
     if annotation is str:
         return [logged] if type(logged) is str else []
-    return _read_int(logged) if annotation is int else _read_float(logged)
+    if annotation in (int, float):
+        return _read_int(logged) if annotation is int else _read_float(logged)
+    return [logged] if isinstance(logged, annotation) else _read_object(annotation, logged, layout)
+
+
+def _read_object(cls: Any, logged: Any, layout: Layout) -> list[Any]:
+    """Return the records of a class that a mapping describes, or the object that a text does."""
+    if is_dataclass(cls) or hasattr(cls, "_fields"):
+        types = list_field_types(cls)
+        if not isinstance(logged, Mapping) or not logged.keys() <= types.keys():
+            return []
+        values = product(*(_read_value(types[name], value, layout) for name, value in logged.items()))
+        with suppress(TypeError):  # a field is missing
+            return [cls(**dict(zip(logged, combination, strict=True))) for combination in values]
+    elif cls is Decimal and type(logged) in (int, float):
+        return [Decimal(repr(logged))]
+    elif type(logged) is str:
+        with suppress(ValueError, TypeError, ArithmeticError):
+            return [logged.encode() if cls is bytes else getattr(cls, "fromisoformat", cls)(logged)]
+    return []
 
 
 def _read_container(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
-    """Return the dicts, tuples or frozensets of a type such as `tuple[int, ...]` that a value describes.
+    """Return the containers of a type such as `tuple[int, ...]` that a value describes.
 
     Each item may have several values, so the result has every combination. For `tuple[Server, int]`, the list
     ["s1", "7"] gives only (s1, 7), whereas [..., 7] gives nothing, since an item must be given.
     """
-    container, parts = get_origin(annotation), get_args(annotation)
+    container = get_origin(annotation) or annotation
+    parts = get_args(annotation) or (Any, Any if container in DICTS else ...)
     if type(logged) is str:  # a CSV log, for example, has a container as text, such as "(1, 2)"
         logged = _parse_printed(logged)
-    if container is dict:
+    if container in DICTS:
         logged = {} if logged == [] else logged  # `_parse_printed` reads "{}" as an empty set, or []
         if not isinstance(logged, Mapping):
             return []
-        key_type, value_type = parts
+        key_type, value_type = (*parts, int)[:2]  # `Counter[str]` has only one
         pairs = [
             product(_read_value(key_type, name, layout), _read_value(value_type, value, layout))
             for name, value in logged.items()
         ]
-        return [freeze(dict(items), "an argument") for items in product(*pairs)]
-    if not (isinstance(logged, list | tuple) or (isinstance(logged, Set) and container is frozenset)):
+        return [container(dict(items)) for items in product(*pairs)]
+    is_set = container in (set, frozenset)
+    if not (isinstance(logged, list | tuple | deque) or (isinstance(logged, Set) and is_set)):
         return []
-    if container is frozenset or parts[-1] is ...:
-        parts = parts[:1] * len(logged)  # `frozenset[T]` and `tuple[T, ...]` have one type for all items
+    if container is not tuple or parts[-1] is ...:
+        parts = parts[:1] * len(logged)  # `list[T]` and `tuple[T, ...]` have one type for all items
     if len(parts) != len(logged):
         return []
     items = [_read_value(part, item, layout) for part, item in zip(parts, logged, strict=True)]
-    return [container(combination) for combination in product(*items)]
+    with suppress(TypeError):  # a set cannot hold a list
+        return [container(combination) for combination in product(*items)]
+    return []
 
 
 def _read_int(logged: Any) -> list[int]:

@@ -19,6 +19,7 @@ from dscheck.trace_validation.semantics.execution import Context, Execution
 from dscheck.trace_validation.semantics.facts import Variables
 from dscheck.trace_validation.semantics.guesses import GuessKind, add_guess
 from dscheck.trace_validation.semantics.matching import (
+    TableEntries,
     describe,
     matches,
 )
@@ -89,7 +90,7 @@ class LogComparison:
                     text, cells = explain_fact(accessor, actual, logged, when)
                     self._observer.reject(shown, Mismatch(stage, text, details, cells, matched=matched))
                 return False
-            if type(actual) is dict and isinstance(logged, Mapping) and len(logged) < len(actual):
+            if type(actual) is TableEntries and isinstance(logged, Mapping) and len(logged) < len(actual):
                 self._note_partial_table(state, accessor, actual, logged)
         return True
 

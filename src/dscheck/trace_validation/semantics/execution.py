@@ -38,10 +38,10 @@ from types import CodeType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dscheck.checker.notation import actions
-from dscheck.checker.notation.frozen import sort_keys
+from dscheck.checker.notation.items import Items, MethodCall
+from dscheck.checker.notation.precision import NeedsPrecision, Precision
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, running
-from dscheck.checker.notation.sequences import Items, MethodCall
 from dscheck.checker.notation.values import is_value, key, order
 from dscheck.checker.rules.monitors.properties import (
     MonitoredProperty,
@@ -49,8 +49,13 @@ from dscheck.checker.rules.monitors.properties import (
 )
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import check_event_is_monitored
-from dscheck.trace_validation.semantics.dict_order import DictOrderAudit
-from dscheck.trace_validation.semantics.large_values import CHUNK_SIZE, Entries, LongItems, toggle_member
+from dscheck.trace_validation.semantics.large_values import (
+    CHUNK_SIZE,
+    Entries,
+    LongItems,
+    OrderRecord,
+    toggle_member,
+)
 from dscheck.trace_validation.semantics.matching import ATOMS, matches
 from dscheck.trace_validation.semantics.network import Network
 from dscheck.trace_validation.semantics.scans import Scans
@@ -74,30 +79,37 @@ class Context(NamedTuple):
     """The properties, such as `@linearizable`, that keep a state of their own in a cell."""
     variable_cells: Sequence[Cell]
     """The cells of the variables and of the monitored properties, in the order in which traces list them."""
-    order_audit: DictOrderAudit
-    """Finds methods that depend on the order of a dict's keys. A model gets them sorted, unlike a program."""
+    order: OrderRecord
+    """Whether states that differ only in the order of a dict's keys are merged."""
     scans: Scans
     """Counts the members that each method lists, to report methods that make a long log slow."""
 
     @classmethod
-    def create(cls, model: Model, properties: Iterable[str]) -> Context:
+    def create(cls, model: Model, properties: Iterable[str], *, compares_order: bool = False) -> Context:
         """Create a context whose base has the declared initial values."""
         layout, monitored = model.layout, monitored_properties(model, properties)
+        if layout.reordered_in_setup:
+            raise NeedsPrecision(
+                "setup reorders the keys of a table", Precision(frozenset(layout.reordered_in_setup))
+            )
         cells: Cells = {}
+        record = OrderRecord(is_compared=compares_order)
         for place in layout.places:
             if place.within is None:
                 cells[place] = layout.default(place)
             elif place.within.empty is not None:  # an entry of a dict
-                entries = cells.get(place.within, Entries())
+                entries = cells.get(place.within, Entries(record))
                 cells[place.within] = entries.replace(place.key, layout.default(place))
             else:  # a possible member of a set
                 cells.setdefault(place.within, frozenset())
                 if layout.default(place):
                     cells[place.within] |= {place}
         for collection in layout.collections:
-            cells.setdefault(collection, frozenset() if collection.empty is None else Entries())
+            cells.setdefault(collection, frozenset() if collection.empty is None else Entries(record))
+            if collection.declared_keys:
+                cells[collection] = cells[collection].reorder(collection.declared_keys)
         cells |= {prop.place: prop.monitor.start for prop in monitored}
-        return cls(model, Base(cells), Network(model), monitored, list(cells), DictOrderAudit(), Scans())
+        return cls(model, Base(cells), Network(model), monitored, list(cells), record, Scans())
 
 
 class NoSuchOption(Disabled):
@@ -134,6 +146,9 @@ class Execution(Run):
     """The name of the step or property that runs."""
     entries_read: set[Place | Collection] | None = None
     """If not None, collects the entries of dicts that are read, and the dicts that are counted or listed."""
+
+    _listed: tuple[Entries, dict[Any, Any]] | None = None
+    """The last result of `read_entries`, after its source."""
 
     @property
     def has_guessed(self) -> bool:
@@ -239,16 +254,31 @@ class Execution(Run):
         return len(self.read(collection))
 
     def members(self, collection: Collection) -> Iterator[Any]:
-        """Return the keys of a dict or the members of a set, in an order that is the same in every process.
+        """Return the keys of a dict in their order, or the members of a set in canonical order.
 
         A set's `universe` lists all its possible members in that order. It is None if they are unlimited.
         """
         self._context.scans.count(self.method, collection, self.size(collection))
         if collection.empty is not None:
-            return iter(sort_keys(name for name, _ in self.read(collection).items()))
+            return (name for name, _ in self.read(collection).items())
         if collection.universe is None:
             return iter(sorted((place.key for place in self.read(collection)), key=order))
         return (element for element in collection.universe if self.contains(collection, element))
+
+    def list_keys(self, collection: Collection) -> list[Any]:
+        return list(self.read_entries(collection))
+
+    def read_entries(self, collection: Collection) -> dict[Any, Any]:
+        entries = self.read(collection)
+        if self._listed is None or self._listed[0] is not entries:
+            self._context.scans.count(self.method, collection, self.size(collection))
+            self._context.scans.has_listed_keys |= len(entries) > 1
+            self._listed = entries, dict(entries.items())
+        return self._listed[1]
+
+    def reorder(self, holder: Collection, keys: list[Any]) -> None:
+        if (reordered := self.get(holder).reorder(keys)) is not self.get(holder):
+            self.set(holder, reordered)
 
     # -- choices
 
@@ -271,7 +301,7 @@ class Execution(Run):
             if allowed[1:]:
                 self.untried.append((tuple(self.picks), allowed[1:]))
         self.picks.append(picked)
-        self.chosen.append(options[picked])
+        self.chosen.append(self.snapshot(options[picked]))
         return options[picked]
 
     # -- messages and operations
@@ -337,26 +367,8 @@ class Inspection(ReadOnly, Execution):
         """Evaluate a part of a step property in the state before the step."""
         if self._earlier is None:
             return super().evaluate_before(function)
-        with running(earlier := Inspection(self._context, self._earlier, self.property)):
-            value = detach(function())  # a deep copy, which keeps the values of the earlier state
-        # These inherited sets have the dicts that a run has iterated over, and where in the code it did so.
-        # `audit_order` needs them for the whole property.
-        self.sorted_dicts |= earlier.sorted_dicts
-        self.order_sites |= earlier.order_sites
-        return value
-
-    def audit_order(self, function: Callable[[Inspection], object], *, is_decisive: bool) -> None:
-        """Test whether the property that has just run depends on the order of a dict's keys.
-
-        `function` evaluates the property in a given run, and is repeated with other orders. Only a sample of
-        the runs is tested, and each run that `is_decisive`, which means that it may be reported as a failure.
-        """
-
-        def evaluate() -> object:
-            with running(run := Inspection(self._context, self.delta, self.property, self._earlier)):
-                return function(run)
-
-        self._context.order_audit.check(self.property, self, evaluate, is_decisive=is_decisive)
+        with running(Inspection(self._context, self._earlier, self.property)):
+            return detach(function())  # a deep copy, which keeps the values of the earlier state
 
 
 def _get_call(function: Any) -> MethodCall:

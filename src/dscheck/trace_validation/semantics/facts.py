@@ -30,6 +30,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.counters import Counter
 from dscheck.checker.notation.entries import join_entries
 from dscheck.checker.notation.run import running
@@ -47,6 +48,7 @@ from dscheck.trace_validation.semantics.execution import Context, Execution, Ins
 from dscheck.trace_validation.semantics.large_values import Entries, LongItems
 from dscheck.trace_validation.semantics.matching import (
     MISSING,
+    TableEntries,
     abridge,
     get_item,
     get_length,
@@ -193,7 +195,11 @@ class Variables:
             cells = tuple(entry.cells[0] for entry in entries)
             pairs = list(zip(keys, entries, strict=True))
             return Accessor(
-                text, owner, name, cells, lambda delta: {key: entry.read(delta) for key, entry in pairs}
+                text,
+                owner,
+                name,
+                cells,
+                lambda delta: TableEntries({key: entry.read(delta) for key, entry in pairs}),
             )
         if isinstance(variable, Variable):
             return self._access_cell(text, owner, name, self._get_cell(owner, variable, None))
@@ -220,8 +226,8 @@ class Variables:
 
     def _access_cell(self, text: str, owner: Any, name: str, cell: Cell) -> Accessor:
         shared = self._context.base.cells
-        if type(getattr(type(owner), name, None)) is Variable:  # a plain value needs no decoding
-            return Accessor(text, owner, name, (cell,), lambda delta: delta.get(cell, shared[cell]))
+        if type(getattr(type(owner), name, None)) is Variable:
+            return Accessor(text, owner, name, (cell,), lambda delta: unpack(delta.get(cell, shared[cell])))
 
         def read_stored(delta: Cells) -> Any:
             return delta.get(cell, shared[cell])
@@ -236,18 +242,11 @@ class Variables:
     def _evaluate(self, owner: Any, name: str, delta: Cells) -> Any:
         """Return the value of a Python property."""
 
-        def read(_: Inspection) -> Any:
-            value = getattr(owner, name)
-            # A counter or a container may still refer to the state, so take a copy that is valid after the
-            # run.
-            value = value.value if isinstance(value, Counter) else detach(value)
-            return frozenset(value) if type(value) is set else value
-
         # An `Inspection` is a read-only run, through which the model's code sees this state.
-        with running(run := Inspection(self._context, delta, name)):
-            value = read(run)
-        # The property has iterated over a dict, whose keys the checker sorts. Repeat it with other orders, to
-        # warn if its value depends on that.
-        if run.sorted_dicts:
-            run.audit_order(read, is_decisive=False)
-        return value
+        with running(Inspection(self._context, delta, name)):
+            value = getattr(owner, name)
+            # A counter or a proxy refers to the state, so take a copy that is valid after the run.
+            copied = value.value if isinstance(value, Counter) else detach(value)
+        if type(copied) is dict:  # as for a table, the log may list only some entries
+            return TableEntries(copied)
+        return frozenset(copied) if isinstance(copied, set) else copied

@@ -119,6 +119,8 @@ class Interpreter:
             run = Execution(self.context, {})
             for place, value in start.values.items():
                 run.write(place, value)
+            for collection, keys in start.orders:
+                run.reorder(collection, list(keys))
             for message in start.sent:
                 run.send(message)
             note_sends(run, None)

@@ -94,18 +94,18 @@ class Invariants:
 
     def _check_state(self, indexes: Iterable[int], delta: Cells) -> Instance | None:
         """Evaluate these invariants, note what they read, and return the first that fails."""
-        run = Inspection(self._context, delta, "")
-        with running(run):
-            for index in indexes:
-                instance = self._of_states[index]
-                reads: set[Cell] = set()
-                run.property = run.method = instance.name
-                run.reads = reads
+        for index in indexes:
+            instance = self._of_states[index]
+            # Each has its own run, since a run reads a container from the state only once.
+            run = Inspection(self._context, delta, instance.name)
+            reads: set[Cell] = set()
+            run.reads = reads
+            with running(run):
                 holds = self._holds(instance, run)
-                for cell in reads:
-                    self._readers[cell].add(index)
-                if not holds:
-                    return instance
+            for cell in reads:
+                self._readers[cell].add(index)
+            if not holds:
+                return instance
         return None
 
     def _holds(self, instance: Instance, run: Inspection) -> bool:
@@ -114,10 +114,6 @@ class Invariants:
         except Exception:
             self.failures[instance.name] = True
             raise
-        # A state does not keep the insertion order of a dict, so the run has iterated over these dicts in
-        # sorted order. The audit evaluates the property again, to test whether it depends on that order.
-        if run.sorted_dicts:
-            run.audit_order(lambda again: bool(instance.perform(cast(Any, again))), is_decisive=not holds)
         if not holds:
             self.failures.setdefault(instance.name, False)
         return holds
@@ -168,17 +164,19 @@ class _MemoizedProperty(property):
         that depends on messages is not cached, since a class of messages has no single value to compare
         later.
         """
-        outer, reads = run.reads, set[Any]()
+        outer, reads, bindings = run.reads, set[Any](), run.bindings
         assert outer is not None
         run.reads = reads
         try:
-            result = self._original.fget(owner)
+            with running(run):  # with new bindings, so that it reads the variables that the invariant has too
+                result = self._original.fget(owner)
         finally:
-            run.reads = outer
+            run.reads, run.bindings = outer, bindings
             outer |= reads
         if type(result) not in (set, frozenset):
             self.uninstall()  # only sets are worth it
-        elif all(map(is_variable, reads)):
+            return self._original.fget(owner)  # with the invariant's own objects
+        if all(map(is_variable, reads)):
             self._results[id(owner)] = {cell: run.get(cell) for cell in reads}, result.copy()
         return result
 

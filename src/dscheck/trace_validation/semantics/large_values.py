@@ -26,13 +26,15 @@ from being merged.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from functools import cached_property, reduce
 from itertools import chain
+from operator import itemgetter
 from typing import Any, Final
 
+from dscheck._engine import Packed
+from dscheck.checker.notation.items import NEEDS_OBJECTS, Items, MethodCall
 from dscheck.checker.notation.run import ABSENT, Place
-from dscheck.checker.notation.sequences import Items, MethodCall
 from dscheck.checker.notation.values import key
 
 CHUNK_SIZE: Final = 128
@@ -94,8 +96,20 @@ class LongItems(Items):
     def _is_index(self, index: Any) -> bool:
         return type(index) is int and -self._length <= index < self._length
 
+    @property
+    def has_packed(self) -> bool:
+        return any(chunk.has_packed for chunk in self.chunks)
+
     def evaluate(self, call: MethodCall) -> Any:
         """Return the result of a list method, such as `len`. Common ones avoid joining the chunks."""
+        result = self._evaluate(call)
+        return (
+            NEEDS_OBJECTS
+            if type(result) is Packed or (type(result) is Items and result.has_packed)
+            else result
+        )
+
+    def _evaluate(self, call: MethodCall) -> Any:
         match call.name, *call.arguments:
             case ("__len__",):
                 return self._length
@@ -210,14 +224,29 @@ def is_literal(name: Hashable) -> bool:
     return type(name) in (int, str) or (type(name) is tuple and all(map(is_literal, name)))
 
 
+class OrderRecord:
+    """What the `Entries` of one search do about the order of their keys."""
+
+    def __init__(self, *, is_compared: bool = False) -> None:
+        self.is_compared = is_compared
+        """Whether two dicts in different orders differ. If not, a search keeps only one of them."""
+        self.was_ignored = False
+        """Whether that may have happened."""
+
+
 class Entries:
-    """The entries of a dict variable by key, in a table of buckets by the hashes of the keys."""
+    """The entries of a dict variable by key, in a table of buckets by the hashes of the keys.
 
-    __slots__ = ("_hash", "_length", "_nonliteral_count", "_rows")
+    A bucket has each entry with a number that grows with the time of its key's insertion.
+    """
 
-    def __init__(self) -> None:
-        self._rows: dict[int, dict[int, dict[Any, Any]]] = {}
-        self._length = self._hash = self._nonliteral_count = 0
+    __slots__ = ("_hash", "_insertions", "_length", "_nonliteral_count", "_order", "_rows")
+
+    def __init__(self, order: OrderRecord | None = None) -> None:
+        self._rows: dict[int, dict[int, dict[Any, tuple[int, Any, Any]]]] = {}
+        """For each key: its number, the key, and its entry."""
+        self._length = self._hash = self._nonliteral_count = self._insertions = 0
+        self._order = order
 
     @property
     def has_literal_keys(self) -> bool:
@@ -227,23 +256,35 @@ class Entries:
     def __len__(self) -> int:
         return self._length
 
-    def items(self) -> Iterator[tuple[Any, Any]]:
-        return (item for row in self._rows.values() for bucket in row.values() for item in bucket.items())
+    def items(self) -> list[tuple[Any, Any]]:
+        """Return the keys and entries, in the order of insertion."""
+        numbered = [
+            item for row in self._rows.values() for bucket in row.values() for item in bucket.values()
+        ]
+        return [(name, entry) for _, name, entry in sorted(numbered, key=itemgetter(0))]
+
+    def _find(self, name: Hashable) -> tuple[int, Any, Any] | None:
+        code = hash(name)
+        return self._rows.get(code % _ROWS, {}).get(code % _COLUMNS, {}).get(name)
 
     def get(self, name: Hashable) -> Any:
-        code = hash(name)
-        return self._rows.get(code % _ROWS, {}).get(code % _COLUMNS, {}).get(name, ABSENT)
+        item = self._find(name)
+        return ABSENT if item is None else item[2]
 
     def replace(self, name: Hashable, entry: Any) -> Entries:
         """Return a copy in which a key has this entry, which may be `ABSENT`."""
-        code, old, copy = hash(name), self.get(name), Entries()
-        row = self._rows.get(code % _ROWS, {})
-        bucket = row.get(code % _COLUMNS, {}) | {name: entry}
+        code, copy = hash(name), Entries(self._order)
+        number, _, old = self._find(name) or (self._insertions, name, ABSENT)
+        row = self._rows.get(code % _ROWS, {}).copy()
+        row[code % _COLUMNS] = bucket = row.get(code % _COLUMNS, {}) | {name: (number, name, entry)}
         # `ABSENT` is false, and any other entry is true, because it is a tuple with one item.
         if not entry:
             del bucket[name]
-        copy._rows = self._rows | {code % _ROWS: row | {code % _COLUMNS: bucket}}
+        if not bucket:
+            del row[code % _COLUMNS]
+        copy._rows = self._rows | {code % _ROWS: row}
         copy._length = self._length + bool(entry) - bool(old)
+        copy._insertions = max(self._insertions, number + 1)
         copy._nonliteral_count = self._nonliteral_count + (
             0 if is_literal(name) else copy._length - self._length
         )
@@ -251,18 +292,38 @@ class Entries:
         copy._hash = self._hash ^ hash((code, old)) ^ hash((code, entry))
         return copy
 
+    def reorder(self, names: Sequence[Any]) -> Entries:
+        """Return the same entries, with their keys in this order."""
+        current, moved = [name for name, _ in self.items()], self
+        first = next(
+            (position for position, name in enumerate(names) if name != current[position]), len(names)
+        )
+        for name in names[first:]:
+            moved = moved.replace(name, ABSENT).replace(name, self.get(name))
+        return moved
+
     def __eq__(self, other: object) -> bool:
         if type(other) is not Entries or (self._length, self._hash) != (other._length, other._hash):
             return False
         # The lengths are equal, so it is enough that the other has each entry of this one.
-        return all(  # rows and buckets that the two share need no comparison
-            entry is (theirs := other.get(name)) or key(entry) == key(theirs)
+        pairs = [  # rows and buckets that the two share need no comparison
+            (item, other._find(name))
             for number, row in self._rows.items()
             if row is not other._rows.get(number)
             for column, bucket in row.items()
             if bucket is not other._rows.get(number, {}).get(column)
-            for name, entry in bucket.items()
-        )
+            for name, item in bucket.items()
+        ]
+        if not all(
+            theirs and (mine[2] is theirs[2] or key(mine[2]) == key(theirs[2])) for mine, theirs in pairs
+        ):
+            return False
+        if self._order is None or all(theirs and mine[0] == theirs[0] for mine, theirs in pairs):
+            return True
+        if self._order.is_compared:
+            return [name for name, _ in self.items()] == [name for name, _ in other.items()]
+        self._order.was_ignored = True
+        return True
 
     def __hash__(self) -> int:
         return self._hash

@@ -17,9 +17,10 @@ its fields, such as `{"type": "Vote", "term": 2}`. The entry point is `matches`.
 
 The model's containers arrive in these forms:
 
-* A `FrozenMapping` is the value of a dict. The log must list all its entries.
-* A plain `dict` is a *table*, a variable with one entry for each of some fixed keys, such as the nodes. The
+* The log must list all entries of a dict.
+* `TableEntries` is a *table*, a variable with one entry for each of some fixed keys, such as the nodes. The
   log may list only some entries.
+* A `Packed` is the stored form of any other object with containers.
 * `Entries` and `LongItems` are compact forms of a dict variable and of a long list.
 
 A *trace* is dscheck's own text for a run, and a *story* is a run that the user has written by hand. Both may
@@ -32,7 +33,7 @@ import ast
 import json
 import re
 import warnings
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from dataclasses import is_dataclass
@@ -41,9 +42,10 @@ from enum import Enum
 from typing import Any, Final
 
 from dscheck._compat.catalogue import list_class_names
-from dscheck.checker.notation.frozen import FrozenMapping, freeze, get_factory
+from dscheck._engine import Packed
+from dscheck.checker.notation.codec import pack, unpack
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.values import format_value, key
+from dscheck.checker.notation.values import format_value, key, sort_entries
 from dscheck.common.formatting import shorten
 from dscheck.trace_validation.readings import LogError
 from dscheck.trace_validation.semantics.large_values import Entries, LongItems, is_literal
@@ -65,6 +67,10 @@ MISSING: Final = _Missing()
 """The value of an item that does not exist. Nothing matches it."""
 
 
+class TableEntries(dict[Any, Any]):
+    """The value of a table. Unlike for another dict, a log may list only some of its entries."""
+
+
 def matches(actual: Any, logged: Any) -> bool:
     """Return whether a log's value describes a value of the model."""
     if actual is logged:
@@ -75,6 +81,7 @@ def matches(actual: Any, logged: Any) -> bool:
         return bool(actual == logged) or (logged_type is str and logged == repr(actual))
     if actual is MISSING:
         return False
+    actual = unpack(actual)
     # A shortcut for the most common kind of `Mapping`.
     if logged_type is dict:
         return _matches_mapping(actual, logged)
@@ -98,7 +105,15 @@ def matches(actual: Any, logged: Any) -> bool:
         return bool(logged(actual))
     # What remains is an object that a mapping has built, such as a message. A node matches only itself or its
     # name, which were tested above.
-    return logged_type is type(actual) and not isinstance(actual, Node) and key(actual) == key(logged)
+    return logged_type is type(actual) and not isinstance(actual, Node) and _is_same(actual, logged)
+
+
+def _is_same(actual: Any, logged: Any) -> bool:
+    """Compare two objects by type and content, but not by the order of their dicts."""
+    first, second = pack(actual, "a value"), pack(logged, "a value from the mapping")
+    if type(first) is type(second) is Packed:
+        return bool(first.unordered_key() == second.unordered_key())
+    return key(first) == key(second)
 
 
 def _matches_text(actual: Any, text: str) -> bool:
@@ -113,7 +128,8 @@ def _matches_text(actual: Any, text: str) -> bool:
     # A stored trace may print a message under the name that its class had in an earlier release.
     if parenthesis and name in list_class_names(type(actual)):
         text = f"{type(actual).__name__}({fields}"
-    return text == format_value(actual)
+    shown = format_value(actual)
+    return text == shown or ("{" in shown and sort_entries(text) == sort_entries(shown))
 
 
 def _matches_set_text(members: Set[Any], text: str) -> bool:
@@ -133,14 +149,14 @@ def _matches_set_text(members: Set[Any], text: str) -> bool:
 
 def _matches_mapping(actual: Any, logged: Mapping[Any, Any]) -> bool:
     """Compare all entries of a dict, the listed entries of a table, or the listed fields of a record."""
-    if isinstance(actual, FrozenMapping):
-        return find_different_entry(actual, logged) is None
-    if isinstance(actual, dict):
+    if isinstance(actual, TableEntries):
         return all(matches(get_item(actual, name), value) for name, value in logged.items())
+    if isinstance(actual, dict):
+        return find_different_entry(actual, logged) is None
     return (is_dataclass(actual) or hasattr(actual, "_fields")) and find_difference(actual, logged) is None
 
 
-def find_different_entry(actual: FrozenMapping, logged: Mapping[Any, Any]) -> tuple[Any, Any, Any] | None:
+def find_different_entry(actual: dict[Any, Any], logged: Mapping[Any, Any]) -> tuple[Any, Any, Any] | None:
     """Return a key at which two dicts differ, with the model's and the log's value; one may be MISSING.
 
     As for Python's `==`, a count of 0 in a `Counter` is the same as a missing key.
@@ -226,7 +242,7 @@ def get_item(container: Any, logged: Any) -> Any:
     is no key itself, it is split here. A `defaultdict` or `Counter` has a default for a missing key.
     """
     if isinstance(container, dict):
-        has_literal_keys = isinstance(container, FrozenMapping) and all(map(is_literal, container))
+        has_literal_keys = not isinstance(container, TableEntries) and all(map(is_literal, container))
         if (name := _find_key(container, logged, has_literal_keys=has_literal_keys)) is not MISSING:
             return container[name]
     if type(logged) is str and "][" in logged:
@@ -234,14 +250,14 @@ def get_item(container: Any, logged: Any) -> Any:
         inner = get_item(container, first)
         return MISSING if inner is MISSING else get_item(inner, rest)
     if isinstance(container, dict):
-        if (factory := get_factory(container)) is not None:
-            return freeze(factory(), "the default of a defaultdict")
+        if isinstance(container, defaultdict) and container.default_factory is not None:
+            return container.default_factory()
         return 0 if isinstance(container, Counter) else MISSING
     if not (isinstance(container, list | tuple | deque | LongItems) and _INDEX.fullmatch(logged)):
         raise LogError(
             f"{describe(container)} has no item [{abridge(logged)}]; only dicts, lists and tuples have items"
         )
-    return container[int(logged)] if -len(container) <= int(logged) < len(container) else MISSING
+    return unpack(container[int(logged)]) if -len(container) <= int(logged) < len(container) else MISSING
 
 
 def _find_key(container: Mapping[Any, Any], logged: Any, *, has_literal_keys: bool) -> Any:

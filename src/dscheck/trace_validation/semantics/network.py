@@ -29,6 +29,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
+from dscheck.checker.notation.messages import seal
 from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import key
@@ -172,7 +173,7 @@ class Network:
         """Return the one envelope of all messages that equal this one."""
         if (table := self.tables.get(type(message))) is None:
             table = self.tables[type(message)] = _MessageTable()
-        return table.intern(message)
+        return table.intern(seal(message))
 
     def put(self, store: Store, message: Message) -> None:
         """Send a message."""

@@ -22,6 +22,8 @@ class Scans:
     def __init__(self) -> None:
         self._totals: Counter[tuple[str, Collection]] = Counter()
         self._sizes: dict[Collection, int] = {}
+        self.has_listed_keys = False
+        """Whether a method has listed several keys of a dict, and so may depend on their order."""
 
     def count(self, method: str, collection: Collection, size: int) -> None:
         """Note that a method iterates over a dict or set of this size."""

@@ -31,9 +31,10 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.entries import join_entries
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Collection, Place
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import key
 from dscheck.trace_validation.semantics.large_values import Entries
 
@@ -169,14 +170,14 @@ def is_variable(cell: Cell) -> bool:
 
 
 def decode(cell: Cell, value: Any) -> Any:
-    """Return the value of a variable's cell as a plain value, a frozenset, a list or a frozen dict."""
+    """Return the value of a variable's cell as a plain value, a frozenset, a list or a dict."""
     # `empty` is None only for a set. A dict is stored as its entries, a set as the places of its members, and
     # a list as `Items`.
     if isinstance(cell, Collection) and cell.empty is not None:
         return join_entries(cell, value.items())
     if isinstance(cell, Collection):
         return frozenset(place.key for place in value)
-    return list(value.items) if isinstance(value, Items) else value
+    return list(map(unpack, value)) if isinstance(value, Items) else unpack(value)
 
 
 @dataclass

@@ -12,9 +12,7 @@ calls of two options each:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
-from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from dscheck.checker.notation.dicts import find_missing_entry
 from dscheck.checker.notation.run import Disabled, running
@@ -37,10 +35,6 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.instances import Instance
 
 
-_MAX_AUDITED_CHOICES: Final = 256
-"""A step with this many runs is not tested for a dependence on the order of a dict's keys."""
-
-
 class StepRunner:
     """Runs steps, and reports to the observer why a run fails. `poll` is called before each run."""
 
@@ -50,7 +44,6 @@ class StepRunner:
     def execute(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> Iterator[Execution]:
         """Yield a run of the step for each allowed combination of choices in which it is enabled."""
         untried: list[Iterator[tuple[int, ...]]] = [iter([()])]
-        is_audited = False
         while untried:
             if (picks := next(untried[-1], None)) is None:
                 untried.pop()
@@ -58,13 +51,6 @@ class StepRunner:
             self._poll()
             run = Execution(self._context, dict(state.delta), picks, choices)
             is_enabled = self._run(state, step, run)
-            # A model iterates over a dict in sorted order, but a real system may not. So for a sample of such
-            # steps, the audit repeats the step with other orders, and warns if the successors differ. A run
-            # that may be reported as the mismatch (`is_decisive`) is audited even outside the sample.
-            if run.sorted_dicts and not is_audited:
-                is_audited, outcomes = True, partial(self._list_outcomes, state, step, choices)
-                is_decisive = self._observer.mismatches is not None
-                self._context.order_audit.check(step.name, run, outcomes, is_decisive=is_decisive)
             untried += [_extend_picks(*alternatives) for alternatives in run.untried]
             if is_enabled and (not choices or self._has_chosen(state, step, run, choices)):
                 yield run
@@ -106,14 +92,6 @@ class StepRunner:
             text = f"{step.label()} makes no choice of {abridge(unmade[0])}"
             self._observer.reject(state, Mismatch(Stage.CHOICE, text, matched=len(run.picks)))
         return not unmade
-
-    def _list_outcomes(self, state: State, step: Instance, choices: Sequence[Any] | Facts) -> set[int] | None:
-        """Return the hashes of a step's successors, for the audit; None if there are too many."""
-        with self._observer.suspend():
-            runs = list(islice(self.execute(state, step, choices), _MAX_AUDITED_CHOICES))
-        if len(runs) == _MAX_AUDITED_CHOICES:
-            return None
-        return {self._context.base.fingerprint(run.delta) for run in runs}
 
 
 def _extend_picks(picks: tuple[int, ...], options: Sequence[int]) -> Iterator[tuple[int, ...]]:

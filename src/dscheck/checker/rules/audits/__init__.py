@@ -8,7 +8,8 @@ This is wrong for a method that also depends on something else, such as a global
     surroundings.py   during the search, compares those objects with their snapshots.py, and watches for
                       randomness.py
     hidden_state.py   afterwards, repeats a sample of the footprints
-    dict_order.py     repeats some runs with the keys of dicts in other orders
+    dict_order.py     repeats some runs with the keys of dicts in other orders, and with shared containers
+                      (variations.py)
     identity.py       repeats some runs with equal values as one object, and as separate objects
                       (object_run.py); if that matters, identity_search.py compares the search with Python
 """

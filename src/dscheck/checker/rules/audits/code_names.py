@@ -10,8 +10,9 @@ Names are not resolved, so `count` stands for every function of that name.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dis import get_instructions, opmap
+from itertools import pairwise
 from types import CodeType, FunctionType
 
 from dscheck.checker.notation.marks import mark_of
@@ -53,6 +54,17 @@ def used_names(code: CodeType) -> set[str]:
 def codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
     """Yield the nested code objects that contain the opcode. Each instruction has two bytes, opcode first."""
     return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
+
+
+def compares_with(code: CodeType, names: Collection[str]) -> bool:
+    """Return whether one of these globals is the right operand of a comparison, or the last item of one."""
+    operations = ("IS_OP", "COMPARE_OP", "CONTAINS_OP")
+    for nested in nested_codes(code):
+        instructions = (one for one in get_instructions(nested) if not one.opname.startswith("BUILD_"))
+        for load, use in pairwise(instructions):
+            if load.opname == "LOAD_GLOBAL" and load.argval in names and use.opname in operations:
+                return True
+    return False
 
 
 def bound_names(code: CodeType, operation: str) -> set[str]:

@@ -1,110 +1,334 @@
-"""Warns of steps and properties that depend on the order of a dict's keys.
+"""Finds methods that depend on the order of a dict's keys, or on whether equal containers are one object.
 
-Two dicts with the same entries are one state, so a step finds the keys sorted, where Python would have the
-order of insertion:
+A state records neither, unless its precision says so (notation/precision.py):
 
     self.waiting = {"b": 1, "a": 2}       in one step
-    first = next(iter(self.waiting))      in a later step, this is "a"; in Python, it would be "b"
+    first = next(iter(self.waiting))      in a later step, this is "a"; in Python, it is "b"
 
-A *run* is one execution of a method. If it lists two or more keys of a dict, the dict's name is added to the
-run's `sorted_dicts`. During the search, `DictOrderAudit.sample` keeps some of those runs. Afterwards,
-`find_warnings` repeats them, and the runs of the counterexample, with other orders. The outcomes must be the
-same.
-
-An *instance* is a method with its arguments, and `tree` is its number. A run is kept as a tree and a state.
-If the method makes nondeterministic choices, that pair has one run for each combination of them, and the sets
-of their outcomes are compared. A `Footprint` is the record of one run.
+So the search keeps its runs, each as a tree and a state, and the audit repeats them with the other orders
+(variations.py). A method with loose slots is repeated in the other states too. If an outcome differs, the
+audit raises `NeedsPrecision`, and the search starts again with that order in the state. If none differs, and
+none was left out, the search has given Python's result: by induction, each run of Python has the outcome of
+one of these. A large search is audited on a sample, and its verdict lists that as an assumption.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from itertools import chain, islice
-from typing import TYPE_CHECKING, Final
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import chain, islice, zip_longest
+from math import inf
+from random import Random
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, cast
 
-from dscheck.checker.notation.key_order import (
-    OTHER_ORDERS,
-    OrderSampler,
-    describe_order_dependence,
-    reordered_dicts,
-)
-from dscheck.checker.rules.instances import PREDICATES, STEPS
-from dscheck.checker.rules.slot import State, trim_state
-from dscheck.common.errors import ModelError
+from dscheck.checker.notation.key_order import IDENTITY
+from dscheck.checker.rules.audits.variations import Comparison, Evaluation, evaluate_tree
+from dscheck.checker.rules.instances import CONTINUATION, STEPS
+from dscheck.checker.rules.slot import State, number_at, trim_state
+from dscheck.common.formatting import join_with_and
 
 if TYPE_CHECKING:
+    from dscheck._engine import DirectBatch
     from dscheck._engine import Step as EngineStep
-    from dscheck.checker.notation.run import Run
     from dscheck.checker.rules.compiled_model import CompiledModel
-    from dscheck.checker.rules.runs.footprint import Footprint
     from dscheck.common.limits import Budget
 
-_MAX_CHOICES: Final = 256
-"""A step with this many combinations of choices in a state is not compared there."""
+SMALL_SEARCH: Final = 3_000
+"""A search of at most this many states gets `_RUNS_IF_SMALL` repeated runs."""
+
+_RUNS_IF_SMALL: Final = 60_000
+_MIN_RUNS: Final = 1_000
+_STATES_PER_RUN: Final = 2_000
+"""A larger search gets `_MIN_RUNS`, and one more for this many of its states."""
+
+_MAX_KEPT: Final = 4_096
+"""The size of a `_Sample`."""
+
+_MAX_STATES: Final = 20_000
+"""The most stored states in which a method with loose slots is audited."""
 
 
-class DictOrderAudit(OrderSampler):
-    """Keeps a sample of the runs that have listed several keys of a dict.
+class _Sample:
+    """Keeps all that it is offered, and beyond a limit an evenly spaced part."""
 
-    The base class has `count_run`, which decides whether a run is in the sample, and `dicts`, the names of
-    all dicts that the counted runs have listed.
-    """
+    def __init__(self) -> None:
+        self.kept: list[tuple[Sequence[int], State]] = []
+        """Some trees, and a state in which they have run."""
+        self.stride = 1
+        self._count = 0
 
+    def offer(self, count: int, describe: Callable[[int], tuple[Sequence[int], State]]) -> None:
+        """Offer some runs, which `describe` gives by their index."""
+        first, self._count = self._count, self._count + count
+        while (position := len(self.kept) * self.stride) < self._count:
+            trees, state = describe(position - first)
+            self.kept.append((trees, tuple(state)))
+            if len(self.kept) == _MAX_KEPT + 2:
+                self.kept, self.stride = self.kept[::2], 2 * self.stride
+
+
+class _Subject(NamedTuple):
+    comparison: Comparison
+    run: tuple[int, State] | None = None
+    """The tree and the state, unless it is a step property."""
+
+
+class StoredStates(NamedTuple):
+    """The states of an explicit search."""
+
+    count: int  # type: ignore[assignment]
+    load: Callable[[int], State]
+
+
+Scope = StoredStates | Literal["reachable", "any"]
+"""The states that a verdict is about. For a proof, these include unreachable ones."""
+
+
+class DictOrderAudit:
     def __init__(self, system: CompiledModel) -> None:
-        super().__init__()
-        self._system = system
-        self._samples: list[tuple[int, State]] = []
+        self._system, self._orders = system, system.encoding.key_orders
+        self._samples: defaultdict[tuple[str, bool], _Sample] = defaultdict(_Sample)
+        """By the method, and whether its runs have met a dict whose order may be lost."""
+        self._direct_runs = self._samples["direct runs", True]
+        """These do not show which dicts they have used."""
+        self._has_met_order = False
+        self._labels: set[str] = set()
+        """The variables and message classes for which a repeated run had alternatives."""
+        self._loose: list[tuple[int, State, set[int]]] = []
+        """The tree, the state and the loose slots of the audited runs that have any."""
+        self._audited: defaultdict[int, dict[tuple[int, ...], set[tuple[int, ...]]]] = defaultdict(dict)
+        """For each tree, and the slots that an audited run has used: their values in such runs."""
+        self._runs_left: float = 0
+        self._is_complete = True
+        self._is_cut_short = False
+        """Whether Ctrl-C or a limit has ended the audit."""
 
-    def sample(self, tree: int, state: State, run: Run) -> None:
-        if self.count_run(run):
-            self._samples.append((tree, list(state)))
+    def sample(self, tree: int, state: State, has_met_order: bool) -> None:
+        """Note a tracked run."""
+        self._has_met_order |= has_met_order
+        self._samples[self._system.instances[tree].name, has_met_order].offer(1, lambda _: ((tree,), state))
 
-    def find_warnings(self, counterexample: Sequence[EngineStep], budget: Budget) -> Iterator[str]:
-        """Yield a warning for each method that is found to depend on the order."""
-        return self.check(chain(self._system.list_runs_along(counterexample), self._samples), budget)
+    def sample_batch(self, batch: DirectBatch) -> None:
+        """Note direct runs."""
+        self._direct_runs.offer(len(batch), batch.describe)
 
-    def check(self, runs: Iterable[tuple[int, State]], budget: Budget) -> Iterator[str]:
-        """Yield a warning for each method that depends on the order in one of these (tree, state) pairs."""
-        system, reported = self._system, set()
-        if not self.dicts:
+    def describe_assumption(self) -> Iterator[str]:
+        """Yield what the verdict assumes, if the audit has left out some runs."""
+        if self._is_complete:
             return
-        for tree, state in runs:
-            instance = system.instances[tree]
-            if budget.is_expired:
+        if self._is_cut_short and not self._labels:
+            yield "no method depends on the order of keys, or on `is` between containers (not tested)"
+        if labels := sorted(self._labels - {IDENTITY}):
+            yield f"the order of the keys in {join_with_and(labels)} does not matter (tested on a sample)"
+        if IDENTITY in self._labels:
+            yield "no method applies `is` to a shared container (tested on a sample)"
+
+    def run(
+        self,
+        path: Sequence[EngineStep],
+        states: int,
+        budget: Budget,
+        *,
+        mode: str = "sample",
+        scope: Scope = "reachable",
+    ) -> None:
+        """Audit the steps of a counterexample, and then the search.
+
+        With the `mode` "all", only `budget` limits the runs; with "none", a few runs show what is assumed.
+
+        Raises:
+            NeedsPrecision: A method depends on what the states do not record.
+        """
+        if not self._may_matter():
+            return
+        self._is_complete, self._is_cut_short = False, True
+        self.check_path(path)
+        self._runs_left = _RUNS_IF_SMALL
+        if mode == "all":
+            self._runs_left = inf
+        elif mode == "none" or states > SMALL_SEARCH:
+            self._runs_left = _MIN_RUNS + states // _STATES_PER_RUN
+        samples = [
+            sample
+            for (_, has_met_order), sample in self._samples.items()
+            if has_met_order or self._orders.reordered_tables or self._varies_identity
+        ]
+        count, is_complete = -1, True
+        while count != self._orders.count:  # a repeated run may store a dict in a new order
+            count = self._orders.count
+            self._audited.clear()
+            self._loose.clear()
+            if not (self._audit(self._list_subjects(samples), budget) and self._audit_loose(scope, budget)):
+                is_complete = False
                 break
-            if instance.name in reported or instance.kind not in (*STEPS, *PREDICATES):
+        self._is_cut_short = budget.is_expired
+        self._is_complete = (
+            is_complete and self._orders.is_complete and all(sample.stride == 1 for sample in samples)
+        )
+
+    def check_path(self, path: Sequence[EngineStep]) -> None:
+        """Audit the steps of a counterexample, and raise like `run`."""
+        if self._may_matter():
+            self._runs_left = _RUNS_IF_SMALL
+            for subject in self._list_along(path):  # in order, since a step may reveal an order for the next
+                self._audit([subject], None)
+
+    def check(self, runs: Iterable[tuple[int, State]]) -> None:
+        """Audit these (tree, state) pairs in order, and raise like `run`."""
+        if self._may_matter():
+            self._runs_left = _RUNS_IF_SMALL
+            self._audited.clear()
+            for tree, state in runs:
+                self._audit([self._create_subject(tree, state)], None)
+
+    @property
+    def _varies_identity(self) -> bool:
+        system = self._system
+        may_compare = system.surroundings is None or system.surroundings.may_compare_identity
+        return may_compare and system.model.layout.sharing.is_used
+
+    def _may_matter(self) -> bool:
+        layout = self._system.model.layout
+        if layout.precision.keeps_sharing:
+            return False
+        has_dicts = any(dict_.empty is not None and not dict_.has_positions for dict_ in layout.collections)
+        has_listed_keys = has_dicts and (self._has_met_order or bool(self._direct_runs.kept))
+        return bool(
+            has_listed_keys or self._orders.count or self._orders.reordered_tables or self._varies_identity
+        )
+
+    # -- what is repeated
+
+    def _list_along(self, path: Sequence[EngineStep]) -> Iterator[_Subject]:
+        runs = self._system.list_runs_along(path)
+        steps = [run for run in runs if self._system.instances[run[0]].kind in STEPS]
+        for tree, state in [*steps, *(run for run in runs if run not in steps)]:
+            if self._system.instances[tree].step_observations is None:
+                yield self._create_subject(tree, state)
+        if len(path) > 1:
+            (_, _, before), (_, _, after) = path[-2:]
+            yield from self._list_step_properties(before, after)
+
+    def _list_subjects(self, samples: Sequence[_Sample]) -> Iterator[_Subject]:
+        """Yield the kept runs of all methods in turn, early and late states alike."""
+        shuffled = [Random(0).sample(sample.kept, len(sample.kept)) for sample in samples]
+        transitions = None
+        for trees, state in filter(None, chain.from_iterable(zip_longest(*shuffled))):
+            for tree in trees:
+                if self._system.instances[tree].kind not in ("every_step", CONTINUATION):
+                    yield self._create_subject(tree, state)
+                    continue
+                # Such a run has only one of its two states, so the transitions are computed again.
+                transitions = transitions or self._list_transition_subjects()
+                yield from islice(transitions, 1)
+        yield from transitions or ()
+
+    def _list_transitions(self) -> Iterator[tuple[State | None, State]]:
+        """Search again, while runs are left. Yield the state before each step, or None, and the one after."""
+        system = self._system
+        pending = deque(map(trim_state, system.initial))
+        seen = set(pending)
+        yield from [(None, state) for state in pending]
+        while pending and self._runs_left > 0:
+            before = pending.popleft()
+            if not all(self._evaluate(tree, before).outcome == {1} for tree in system.trees("bound")):
                 continue
-            if dicts := self._find_dependence(tree, state):
-                reported.add(instance.name)
-                yield describe_order_dependence(instance.name, dicts)
+            for tree in system.trees(*STEPS):
+                outcomes = cast("frozenset[Any]", self._evaluate(tree, before).outcome)
+                for after in sorted(outcome for outcome in outcomes if type(outcome) is tuple):
+                    yield before, after
+                    if after not in seen:
+                        seen.add(after)
+                        pending.append(after)
 
-    def _find_dependence(self, tree: int, state: State) -> frozenset[str]:
-        """Return the dicts that an instance lists, if its outcomes change with their order; else none."""
-        runs = self._list_runs(tree, state)
-        dicts = frozenset[str]().union(*(footprint.run.sorted_dicts for footprint in runs))
-        if not dicts or len(runs) == _MAX_CHOICES:
-            return frozenset()
-        outcomes = {self._to_outcome(tree, state, footprint) for footprint in runs}
-        for order in OTHER_ORDERS:
-            try:
-                with reordered_dicts(order):
-                    others = self._list_runs(tree, state)
-            except ModelError:  # the sorted order raised none, so this is a difference too
-                return dicts
-            if {self._to_outcome(tree, state, footprint) for footprint in others} != outcomes:
-                return dicts
-        return frozenset()
+    def _list_transition_subjects(self) -> Iterator[_Subject]:
+        for before, after in self._list_transitions():
+            if before is not None:
+                yield from self._list_step_properties(before, after)
 
-    def _list_runs(self, tree: int, state: State) -> list[Footprint]:
-        return list(islice(self._system.runs(tree, state), _MAX_CHOICES))
+    def _list_step_properties(self, before: State, after: State) -> Iterator[_Subject]:
+        for tree in self._system.trees("every_step"):
+            yield _Subject(self._create_comparison(tree, partial(self._check_step, tree, before, after)))
 
-    def _to_outcome(self, tree: int, state: State, footprint: Footprint) -> Hashable:
-        """Return a run's exception class, result or successor state, in a form that can be compared."""
-        if footprint.error is not None:
-            return type(footprint.error).__name__
-        # `leaf` is negative for a disabled step, and is the result of a predicate such as an invariant.
-        if footprint.leaf < 0 or self._system.instances[tree].kind not in STEPS:
-            return footprint.leaf
-        # A state is a list of numbers that grows as the search finds new variables. `trim_state` removes the
-        # zeros at its end, so that equal states compare equal.
-        return trim_state(self._system.encoding.slots.apply(state, *footprint.effects))
+    def _create_subject(self, tree: int, state: State) -> _Subject:
+        return _Subject(self._create_comparison(tree, partial(self._evaluate, tree, state)), (tree, state))
+
+    def _create_comparison(self, tree: int, evaluate: Callable[[], Evaluation]) -> Comparison:
+        name = self._system.instances[tree].name
+        return Comparison(self._system, name, evaluate, varies_identity=self._varies_identity)
+
+    def _check_step(self, tree: int, before: State, after: State) -> Evaluation:
+        self._runs_left -= 1
+        holds, error = self._system.check_step(tree, before, after)
+        return Evaluation((holds, type(error)))
+
+    def _evaluate(self, tree: int, state: State) -> Evaluation:
+        evaluation = evaluate_tree(self._system, tree, state)
+        self._runs_left -= len(evaluation.branches)
+        return evaluation
+
+    # -- the comparisons
+
+    def _audit(self, subjects: Iterable[_Subject], budget: Budget | None) -> bool:
+        """Try the early alternatives of each subject, and then all others. Return whether it has finished."""
+
+        def is_over() -> bool:
+            return self._runs_left <= 0 or (budget is not None and budget.is_expired)
+
+        postponed = []
+        for subject in subjects:
+            variations = self._try_variations(subject)
+            for is_early in variations:
+                if is_over():
+                    return False
+                if not is_early:
+                    postponed.append(variations)
+                    break
+        return not (any(is_over() for _ in chain.from_iterable(postponed)) or is_over())
+
+    def _try_variations(self, subject: _Subject) -> Iterator[bool]:
+        comparison = subject.comparison
+        for is_early in comparison.try_variations():
+            self._labels |= comparison.labels
+            yield is_early
+        if subject.run is not None:
+            tree, state = subject.run
+            slots = tuple(sorted(comparison.used_slots))
+            self._audited[tree].setdefault(slots, set()).add(_project(state, slots))
+            if comparison.loose_slots:
+                self._loose.append((tree, state, comparison.loose_slots))
+
+    def _audit_loose(self, scope: Scope, budget: Budget) -> bool:
+        """Audit the methods with loose slots in other states. Return whether it has covered all."""
+        if not self._loose:
+            return True
+        trees, is_complete = sorted({tree for tree, _, _ in self._loose}), True
+        runs: Iterable[tuple[int, State]]
+        if scope == "any":
+            runs = self._vary_loose_slots()
+        elif scope == "reachable":
+            runs = ((tree, state) for _, state in self._list_transitions() for tree in trees)
+        else:
+            size = scope.count if self._runs_left == inf else min(scope.count, _MAX_STATES)
+            indexes, is_complete = Random(0).sample(range(scope.count), size), size == scope.count
+            runs = ((tree, state) for state in map(scope.load, indexes) for tree in trees)
+        for tree, state in runs:
+            is_known = any(_project(state, slots) in known for slots, known in self._audited[tree].items())
+            if not (is_known or self._audit([self._create_subject(tree, state)], budget)):
+                return False
+        return is_complete and self._runs_left > 0
+
+    def _vary_loose_slots(self) -> Iterator[tuple[int, State]]:
+        """Yield the audited runs with each other value in a loose slot. Auditing these may add more."""
+        while self._loose:
+            tree, state, loose_slots = self._loose.pop()
+            slots = self._system.encoding.slots.all()
+            padded = _project(state, range(max(len(state), max(loose_slots) + 1)))
+            for slot in sorted(loose_slots):
+                for number in range(len(slots[slot].values)):
+                    yield tree, (*padded[:slot], number, *padded[slot + 1 :])
+
+
+def _project(state: State, slots: Iterable[int]) -> tuple[int, ...]:
+    return tuple([number_at(state, slot) for slot in slots])

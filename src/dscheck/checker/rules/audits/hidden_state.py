@@ -63,8 +63,8 @@ def audit(
 
     Args:
         system: The model, with the footprints that the search has recorded.
-        direct: The runner of the methods that the search ran on plain objects, without footprints. It repeats
-            a sample of its own runs.
+        direct: The runner of the methods that the search ran on built-in objects, without footprints. It
+            repeats a sample of its own runs.
         sample: The number of footprints to repeat; None for all.
         seconds: The time limit; None for no limit.
         seed: Chooses the sample.

@@ -20,9 +20,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.introspection import is_rebuilt, rebuild
-from dscheck.checker.notation.key_order import is_in_sparse_sample
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Place
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
 from dscheck.checker.rules.instances import PREDICATES, STEPS
@@ -50,7 +49,7 @@ class IdentityAudit:
         """Keep the runs number 1, 2, 3, 4, 6, 8, 12, 16, ... of each method."""
         name = self._system.instances[tree].name
         self._counts[name] += 1
-        if is_in_sparse_sample(self._counts[name]):
+        if _is_in_sparse_sample(self._counts[name]):
             self._samples.append((tree, state))
 
     def find_dependent_method(self, counterexample: Sequence[EngineStep], budget: Budget) -> str:
@@ -101,6 +100,16 @@ class IdentityAudit:
             footprints = islice(self._system.runs(tree, state), _MAX_SAMPLED_CHOICES)
             return [footprint.run.picks for footprint in footprints]
         return [()] if kind in PREDICATES else []
+
+
+def _is_in_sparse_sample(count: int) -> bool:
+    """Select two numbers for each doubling: the powers of two, and three times each.
+
+    >>> [count for count in range(1, 33) if _is_in_sparse_sample(count)]
+    [1, 2, 3, 4, 6, 8, 12, 16, 24, 32]
+    """
+    lowest_bit = count & -count
+    return count in (lowest_bit, 3 * lowest_bit)
 
 
 def _read_stored(_: Place, value: Any) -> Any:

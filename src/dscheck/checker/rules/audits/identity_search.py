@@ -18,8 +18,8 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.introspection import is_rebuilt, rebuild
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Place
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.audits.object_run import ObjectRun, is_same_outcome, perform
 from dscheck.checker.rules.instances import PREDICATES, STEPS

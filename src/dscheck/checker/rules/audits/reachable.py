@@ -49,6 +49,7 @@ from dscheck.checker.rules.audits.code_names import (
     CallGraph,
     bound_names,
     codes_with,
+    compares_with,
     find_setup_methods,
     used_names,
 )
@@ -84,6 +85,8 @@ class Reachable:
         """Each `cached_property` or `lru_cache` with its function."""
         self.may_be_nondeterministic = False
         """Whether the model can reach a source of random numbers or a clock."""
+        self.may_compare_classes = False
+        """Whether a function may test `type(x) is list` or the like, which is false for a proxy."""
         self.may_compare_identity = False
         """Whether a function uses `id` or `is`, and so can distinguish equal objects. A test for None in a
         condition does not count."""
@@ -215,6 +218,7 @@ class Reachable:
         """Set the `may_...` flags for code that uses these names, and imports these modules."""
         has_is = any(codes_with(code, "IS_OP"))  # `if x is None` compiles to another opcode
         self.may_compare_identity |= has_is or not names.isdisjoint(("id", "is_", "is_not"))
+        self.may_compare_classes |= "type" in names and compares_with(code, ("list", "dict", "deque"))
         self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
         # A module that is not loaded yet cannot be examined.
         self.may_inspect_frames |= any(module not in sys.modules for module in imported)

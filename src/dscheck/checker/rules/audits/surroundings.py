@@ -117,6 +117,7 @@ class Surroundings:
         # apply `is` or `id`, or inspect its callers' frames. Other modules add checks or omit shortcuts then.
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
+        self.may_compare_classes = reachable.may_compare_classes
         self.may_inspect_frames = reachable.may_inspect_frames
         self.cached: dict[int, str] = {}
         """The memoised functions that might read a variable: a text for errors, by the id of their code.
@@ -147,6 +148,12 @@ class Surroundings:
         self._versions: list[Version] = []
         self._shared_random = randomness.shared_state()
         """The state of the global random generator. If it changes, some code has drawn a number."""
+
+    @classmethod
+    def find(cls, model: Model) -> Surroundings:
+        """Return those that were `prepared` for this very instance of a model, or else new ones."""
+        surroundings = prepared.get()
+        return surroundings if surroundings and surroundings._lock is model.layout.lock else cls(model)
 
     def watch(self, instance: Instance | None, perform: Callable[..., T], *arguments: Any) -> T:
         """Perform one run of an instance, or with None many runs, and check the effects outside the state."""

@@ -2,13 +2,15 @@
 
 A *tracked* run records a footprint, its reads and writes, which the engine reuses in other states. Recording
 is slow, and saves time only if the footprint does apply to other states. If it rarely does, the method runs
-*directly* in every state that its footprints do not cover.
+*directly* in the states that its footprints do not cover: on built-in objects, and only once for all states
+that agree in the whole variables that it reads.
 
     runner.py            the engine's callbacks, `plan` and `run`
     policy.py            decides which methods run directly
     executor.py          performs a batch of runs
-    encoded_state.py     loads the engine's states into plain objects, and encodes the writes
-    encoded_run.py       adds messages and client operations
+    forks.py             lets other processes perform some batches
+    cells.py             describes the variables to the engine, which thaws and freezes them
+    direct_run.py        adds messages, counters and client operations
     returned_guards.py   makes a failed guard cheaper, and shared_guards.py avoids repeating one
     hooks.py             lets `dscheck mutate` wrap the steps
 """

@@ -20,16 +20,21 @@ are tuning values: they affect speed, not results.
 
 from __future__ import annotations
 
+from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING, Final, Literal
 
 from dscheck.checker.notation.properties import MONITORED
 from dscheck.checker.rules.instances import CONTINUATION, STEPS, SYMMETRY_CHECK
+from dscheck.checker.rules.slot import Group
 
 if TYPE_CHECKING:
+    from dscheck._engine import Path
     from dscheck.checker.rules.instances import Instance
     from dscheck.checker.rules.runs.footprint import Footprint
+    from dscheck.checker.rules.slot_table import Slots
 
 Direct = Literal["on", "off", "auto"]
 """Whether eligible methods run directly: without any allowance ("on"), never, or by their allowance."""
@@ -40,6 +45,8 @@ _VIEW_COST: Final = 150
 """The cost of calling a method of a list variable with new arguments, as in `log.count(x)`. The call is
 evaluated for every value that the list has had.
 """
+_CODEC_COST: Final = 2
+"""The cost of thawing or freezing a value with containers."""
 _FIRST_ALLOWANCE: Final = 6_000
 _HEAD_START_PER_STATE: Final = 4
 _MAX_HEAD_START: Final = 24_000
@@ -58,6 +65,12 @@ run, and those are most likely to have the footprints that are needed most often
 """
 _SLOWDOWN: Final = 8
 """The allowance grows this much slower while more than half of the method's evaluations are direct."""
+_FEW_FOOTPRINTS: Final = 10_000
+_DIRECT_RUNS_PER_FOOTPRINT: Final = 4
+"""A method with at most `_FEW_FOOTPRINTS` may record them all, after this many direct runs for each."""
+_SAMPLED_PATHS: Final = 32
+_FEW_RESULTS: Final = 16
+"""Their number is estimated from `_SAMPLED_PATHS`, if no observation has had more results than this."""
 _COSTLY_SHARE: Final = 4
 """A method is *costly* if it needs more than one direct run per this many states. An analysis that needs all
 footprints would then be slow.
@@ -82,15 +95,44 @@ class Method:
     tracked_runs: int = 0
     tracked_cost: int = 0
     direct_runs: int = 0
+    results: defaultdict[int, set[int]] = field(default_factory=lambda: defaultdict(set))
+    """For each observation: the results that its tracked runs have had."""
+    last_paths: deque[Path] = field(default_factory=lambda: deque(maxlen=_SAMPLED_PATHS))
+    _estimate: tuple[int, float] = (0, inf)
+
+    def estimate_footprints(self, slots: Slots) -> float:
+        """Return about how many footprints it has in all; infinity if it reads something with many values.
+
+        Each of the last paths gives an estimate, the product of the alternatives along it (Knuth's estimate
+        of the size of a tree). The paths are a sample of the leaves, so the result is their harmonic mean.
+        """
+        if self.last_paths and self._estimate[0] != self.tracked_runs:
+            count = inf
+            if all(len(results) <= _FEW_RESULTS for results in self.results.values()):
+                share = sum(1 / self._count_alternatives(path, slots) for path in self.last_paths)
+                count = len(self.trees) * len(self.last_paths) / share if share else inf
+            self._estimate = self.tracked_runs, count
+        return self._estimate[1]
+
+    def _count_alternatives(self, path: Path, slots: Slots) -> float:
+        count, groups = 1.0, set()
+        for code, _ in path:
+            if code < 0:
+                count *= -code
+            elif isinstance(subject := slots.find_subject(code), Group):
+                groups.add(subject)  # its size and its members determine each other, so they count once
+            else:
+                count *= len(self.results[code])
+        return count * 2.0 ** min(sum(len(group.slots) for group in groups), 64)
 
 
 class Policy:
     """Keeps the counts of a system's methods, and plans each round of queries."""
 
-    def __init__(self, instances: Sequence[Instance], mode: Direct) -> None:
+    def __init__(self, instances: Sequence[Instance], slots: Slots, mode: Direct) -> None:
         self.mode = mode
         self.methods: dict[Hashable, Method] = {}
-        self._instances = instances
+        self._instances, self._slots = instances, slots
         self._method_of: list[Method] = []
         self._trees: list[int] | None = None
         """The trees that run directly, as of the last plan."""
@@ -126,7 +168,12 @@ class Policy:
         method = self.method_of(tree)
         method.tracked_runs += 1
         method.tracked_cost += _RUN_COST + len(footprint.path) + _VIEW_COST * footprint.run.new_list_views
+        method.tracked_cost += _CODEC_COST * footprint.run.codec_calls
         method.needs_observation &= not footprint.path
+        if method.tracked_cost > _FIRST_ALLOWANCE // 2:  # a cheap method needs no estimate
+            method.last_paths.append(footprint.path)
+            for observation, result in footprint.path:
+                method.results[observation].add(result)
 
     def plan(
         self, states: int, missed: Iterable[int], is_possible: bool
@@ -179,6 +226,10 @@ class Policy:
             earned //= _SLOWDOWN
         if not method.direct_runs:
             earned += min(_HEAD_START_PER_STATE * states, _MAX_HEAD_START)
+        elif (count := method.estimate_footprints(self._slots)) <= min(
+            method.direct_runs / _DIRECT_RUNS_PER_FOOTPRINT, _FEW_FOOTPRINTS
+        ):
+            earned += 2 * int(count) * (method.tracked_cost // method.tracked_runs)
         return _FIRST_ALLOWANCE + earned
 
 

@@ -30,9 +30,12 @@ from functools import cache
 from types import FrameType, MemberDescriptorType, ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck._engine import Packed
 from dscheck.checker.notation.constants import ReadOnlyDict, ReadOnlyList, ReadOnlySet
+from dscheck.checker.notation.messages import unwrap_hash
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.notation.run import Place
 from dscheck.checker.notation.tables import TrackedTable
 from dscheck.checker.notation.variables import TableVariable, Variable
 
@@ -115,7 +118,7 @@ def _list_dataclass_fields(cls: Any) -> tuple[str, ...] | None:
 
 def _is_generated(hook: Any) -> bool:
     """Return whether `dataclass` wrote the method."""
-    code = getattr(hook, "__code__", None)
+    code = getattr(unwrap_hash(hook), "__code__", None)
     return code is not None and code.co_qualname.startswith("__create_fn__.")
 
 
@@ -188,12 +191,17 @@ class Scope:
         if cls is TrackedTable:
             place = base.find_value_place(index)
             # A table of another model is not part of this run's state.
-            return self._run.read(place) if place and place.owner.layout is self._layout else UNKNOWN
+            return self._read(place) if place and place.owner.layout is self._layout else UNKNOWN
         if cls is ReadOnlyDict:
             return base.get(index, UNKNOWN)
         is_sequence = cls in (tuple, ReadOnlyList) or (issubclass(type(base), tuple) and list_fields(cls))
         has_index = is_sequence and type(index) is int and -len(base) <= index < len(base)
         return base[index] if has_index else UNKNOWN
+
+    def _read(self, place: Place) -> Any:
+        """Read a place, unless it has containers, which the method may have changed since."""
+        value = self._run.read(place)
+        return UNKNOWN if type(value) is Packed else value
 
     def _read_member(self, owner: Model | Node, name: str) -> Any:
         """Read a variable or an ordinary attribute of the model or a node."""
@@ -201,10 +209,10 @@ class Scope:
         declared = _find_member(cls, name)
         if type(declared) is Variable:
             place = self._layout.find_place(owner, declared.name)
-            return self._run.read(place) if place else UNKNOWN
-        if type(declared) is TableVariable:
+            return self._read(place) if place else UNKNOWN
+        if type(declared) is TableVariable and not self._layout.precision.has_real_objects:
             return declared.get(owner)  # a `TrackedTable`, which reads nothing until `read_item`
-        if declared is UNKNOWN:
+        if declared is UNKNOWN or isinstance(declared, Variable):
             return UNKNOWN
         # An ordinary attribute: that of the instance, or else that of the class.
         return vars(owner).get(name, UNKNOWN if declared is MISSING else declared)

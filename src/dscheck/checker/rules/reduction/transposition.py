@@ -23,7 +23,9 @@ from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
+from dscheck._engine import Packed, freeze
 from dscheck.checker.notation.introspection import FrozenContainer, Ranked, inspect_type
+from dscheck.checker.notation.messages import Message, from_packed
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
@@ -96,7 +98,13 @@ class Transposition:
             return tuple(map(self.map_value, value))
         if cls is frozenset:
             return frozenset(map(self.map_value, value))
-        if isinstance(value, FrozenContainer):  # a read-only dict, list, deque or set
+        if cls is Packed:
+            return freeze(value.thaw_with(self.map_value), keeps_sharing=True)
+        if isinstance(value, Message) and value._packed is not None:
+            image = self.map_value(value._packed)
+            is_ordered = self._layout.precision.keeps_order(cls.__name__)
+            return from_packed(image if is_ordered else self._encoding.key_orders.represent(image))
+        if isinstance(value, FrozenContainer):  # a hashable dict, list or set
             return value._create(self.map_value(value._content()))
         if isinstance(value, Queue):  # the messages in an ordered channel
             return value.map(self.map_value)
@@ -113,6 +121,10 @@ class Transposition:
             return value in self._images
         if cls in (tuple, frozenset) or isinstance(value, Queue):
             return any(map(self._contains_atom, value))
+        if cls is Packed:
+            return any(map(self._contains_atom, _list_leaves(value)))
+        if isinstance(value, Message) and value._packed is not None:
+            return self._contains_atom(value._packed)
         # An object that is compared by identity is opaque. `parts` gives the content of any other.
         if cls in _PLAIN or issubclass(cls, Enum) or inspect_type(cls).has_identity:
             return False
@@ -126,7 +138,9 @@ class Transposition:
         """
         if place in self._monitors:
             return value
-        image = self.map_value(value)
+        if place is self._layout.links and value is not None:
+            raise NotPermutable("its variables share containers")
+        image = self._encoding.represent(place, self.map_value(value))
         if place is self._layout.partition and image is not None and self._layout.nodes[0] not in image:
             # A network partition is stored as the side that has the first node. If s1 and s2 are swapped in
             # {s1} | {s2, s3}, the stored {s1} becomes {s2}, so the other side, {s1, s3}, must be stored.
@@ -148,6 +162,9 @@ class Transposition:
             return place
         if isinstance(place.owner, Node) and place is layout.up.get(place.owner):  # whether the node is up
             return layout.up[owner]
+        for (node, name), order_of_keys in layout.table_orders.items():
+            if place is order_of_keys:
+                return layout.table_orders[self._images.get(node, node), name]
         try:
             if within is None:
                 return layout.place(owner, place.name, element)
@@ -189,3 +206,15 @@ class Transposition:
 def unordered_key(args: tuple[Any, ...]) -> Hashable:
     """Return a key for arguments that ignores the order within tuples, such as a quorum's."""
     return tuple(tuple(sorted(map(order, arg))) if type(arg) is tuple else key(arg) for arg in args)
+
+
+def _list_leaves(packed: Packed) -> list[Any]:
+    """Return the parts of a packed value that the codec does not take apart."""
+    leaves = []
+
+    def collect(leaf: Any) -> Any:
+        leaves.append(leaf)
+        return leaf
+
+    packed.thaw_with(collect)
+    return leaves

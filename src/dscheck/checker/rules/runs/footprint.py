@@ -39,6 +39,8 @@ class Footprint(NamedTuple):
     """The method's return value."""
     error: BaseException | None
     """The exception that it raised, if any."""
+    has_met_order: bool = False
+    """Whether it has got a dict whose order the state may have lost."""
 
     def next_picks(self, fixed_count: int) -> list[int] | None:
         """Return the picks for the next combination of choices, depth first; None after the last.

@@ -23,6 +23,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from dscheck._engine import Packed
 from dscheck.checker.notation.properties import ReadOnly
 from dscheck.checker.notation.run import Collection, Loop, Place, Run
 from dscheck.checker.rules.runs.slot_run import Effects
@@ -31,6 +32,9 @@ from dscheck.checker.rules.slot import Observe
 from dscheck.common.errors import ModelError
 
 if TYPE_CHECKING:
+    from dscheck.checker.notation.held_objects import Target
+    from dscheck.checker.notation.key_order import KeyOrders
+    from dscheck.checker.notation.layout import Layout
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.network import MessageFilter
@@ -55,7 +59,7 @@ class RefinementRun(Run):
     """
 
     def __init__(self, concrete: ReadOnlyRun, abstract: Encoding) -> None:
-        self.concrete = concrete
+        self.concrete, self.key_orders = concrete, concrete.key_orders
         self.abstract = TrackedRun(abstract, observe_state(abstract.default))
         """Starts from the state in which each abstract variable has its declared initial value."""
         self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}
@@ -70,7 +74,7 @@ class RefinementRun(Run):
         """Return the assignments, encoded for the abstract model."""
         return self.abstract.effects()
 
-    def _side(self, target: Place | Collection) -> TrackedRun:
+    def _side(self, target: Place | Collection | Target) -> TrackedRun:
         """Return the run of the model that a variable belongs to."""
         return self.abstract if id(target.owner) in self._owners else self.concrete
 
@@ -88,15 +92,35 @@ class RefinementRun(Run):
             )
         return side
 
+    def is_read_only(self, layout: Layout) -> bool:
+        return id(layout.model) not in self._owners
+
+    def check_assignment(self, target: Target) -> None:
+        self._side(target).check_assignment(target)
+
+    def find_key_orders(self, holder: Place | Collection | type) -> KeyOrders | None:
+        return (self.concrete if isinstance(holder, type) else self._side(holder)).find_key_orders(holder)
+
+    def arrange(self, keys: list[Any], holder: Place | Collection) -> list[Any]:
+        return self._side(holder).arrange(keys, holder)
+
+    def note_reordered(self, table: Place) -> None:
+        self._side(table).note_reordered(table)
+
+    def hold(self, container: Any, holder: Target) -> None:
+        """Ignore it: a mapping assigns by value, so no container is shared."""
+
+    def freeze(
+        self, held: Any, holder: Place | Collection, child: Hashable = ..., context: object = None
+    ) -> Any:
+        value = self.pack(held, holder, context)
+        return self.represent(value, holder) if type(value) is Packed else value
+
     def read(self, place: Place) -> Any:
         return self._readable_side(place).read(place)
 
     def write(self, place: Place, value: Hashable) -> None:
         self._side(place).write(place, value)
-
-    def write_default(self, place: Place, value: Hashable) -> None:
-        """Insert the default for a missing key of a `defaultdict`. The concrete run ignores that."""
-        self._side(place).write_default(place, value)
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
         """Read only a function of a value, such as the length of a list."""

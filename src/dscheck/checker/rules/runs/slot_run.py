@@ -34,8 +34,8 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Collection, Place, Run
-from dscheck.checker.notation.sequences import Items
 from dscheck.checker.notation.values import order
 from dscheck.checker.rules.slot import NOT_VIEWED, Function, Observation, Observe
 

@@ -114,8 +114,11 @@ class StepRun(ReadOnlyRun):
         if self.cached:
             self.earlier.cached = self.cached
         count = self.earlier.observation_count
-        with running(self.earlier):
-            result = detach(function())
+        try:
+            with running(self.earlier):
+                result = detach(function())
+        finally:
+            self.has_met_order |= self.earlier.has_met_order
         self.has_copies |= self.earlier.has_copies
         if (code := getattr(function, "__code__", None)) and not self.before_reads.get(code):
             self.before_reads[code] = self.earlier.observation_count > count

@@ -65,7 +65,7 @@ class TrackedRun(SlotRun):
         """The invocations and completions of client operations."""
         self._model, self._network = encoding.model, encoding.network
         self._monitored, self._loops = encoding.monitored, encoding.loops
-        self._prescribed_picks = picks
+        self._prescribed_picks, self.key_orders = picks, encoding.key_orders
 
     @property
     def model(self) -> Model:
@@ -104,7 +104,7 @@ class TrackedRun(SlotRun):
         # an observation, whose numbers are never negative.
         self.path.append((-len(options), picked))
         self.picks.append(picked)
-        self.chosen.append(options[picked])
+        self.chosen.append(self.snapshot(options[picked]))
         return options[picked]
 
     def send(self, message: Message) -> None:
@@ -156,7 +156,10 @@ def encode_initial_states(encoding: Encoding) -> list[list[int]]:
             # values, must not change.
             for place, value in (encoding.declared_values | start.values).items():
                 if (place, id(value)) not in writes:
-                    writes[place, id(value)] = slots[place].number, slots[place].number_of(value)
+                    writes[place, id(value)] = (
+                        slots[place].number,
+                        slots[place].number_of(encoding.represent(place, value)),
+                    )
         for slot, number in map(writes.__getitem__, assigned):
             state[slot] = number
         if start.sent:

@@ -54,8 +54,7 @@ def build_account(system: System, result: Result) -> Account:
             Exercise(unit, count) for unit, count in counts.items() if result.states and count is not None
         ),
         left_out=tuple(_find_omissions(system, result)),
-        # The audit adds the assumption that the keys of some dicts are in sorted order, if runs relied on it.
-        assumptions=(*_list_assumptions(model, result), *system.dict_order_audit.describe_assumption()),
+        assumptions=(*_list_assumptions(model, result), *system.list_assumptions()),
         untested=tuple(_find_untested(result)),
         allow_vacuous=result.request.allow_vacuous,
     )

@@ -21,6 +21,7 @@ from enum import Flag
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.rules.networks import Queue
 
@@ -150,6 +151,7 @@ def _measure_place(system: System, place: Place, early_maxima: Sequence[int]) ->
 
 def _measure(value: Any) -> int:
     """Return the largest number or length in a value."""
+    value = unpack(value)
     if isinstance(value, bool | Flag):  # iterating over a flag yields the flag itself
         return 0
     if isinstance(value, int):

@@ -26,8 +26,9 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, NewType, Union, get_args, get_origin
 
 from dscheck.checker.notation.annotations import annotation_of, resolve
+from dscheck.checker.notation.codec import unpack
+from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.sequences import Items
 
 Test = Callable[[Any], bool]
 _MAX_DEPTH: Final = 20
@@ -200,7 +201,7 @@ def _build_items_test(test: Test) -> Test:
             return True
         for item in value:
             if id(item) not in valid:
-                if not test(item):
+                if not test(unpack(item)):
                     return False
                 valid[id(item)] = item
         return True

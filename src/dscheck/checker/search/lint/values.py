@@ -21,6 +21,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Search
+from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import TableVariable
@@ -194,7 +195,7 @@ def _find_in_variables(slots: Sequence[Slot], types: FiniteTypes, model: type) -
             for number, stored in enumerate(slot.values):
                 if collection and not stored:
                     continue
-                value = stored[0] if is_dict else stored
+                value = unpack(stored[0] if is_dict else stored)
                 if (key_test and not key_test(slot.place.key)) or (test and not test(value)):
                     text = str(slot.place) if is_set else f"{slot.place} = {format_value(value)}"
                     yield _ExcludedValue(subject, slot.number, number, text)

@@ -26,6 +26,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from dscheck.checker.notation.precision import NeedsPrecision
 from dscheck.checker.rules.instances import PREDICATES
 from dscheck.checker.rules.runs.footprint import DISABLED, Footprint
 from dscheck.checker.rules.slot import Group, Observation, Slot, pad_state
@@ -195,10 +196,11 @@ class KnownFootprints:
         system.python_calls += 1
         try:
             footprint = system.run(tree, observe, picks)
-        except HiddenState:  # the method changes something outside the state, so no footprint is reliable
+        except (HiddenState, NeedsPrecision):  # no footprint is reliable
             raise
         except ModelError as error:  # the state may be unreachable, so treat misuse like any other exception
             return Rule(tree, tuple(observations.values()), tuple(picks), error=error), None
+        system.dict_order_audit.sample(tree, state, footprint.has_met_order)
         system.add_footprint(tree, footprint)  # the engine caches it too, for its own searches
         return _build_rule(system, tree, tuple(observations.values()), footprint), footprint.next_picks(0)
 

@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from dscheck._compat.translation import translate_names
 from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.precision import call_precisely
 from dscheck.checker.notation.properties import LEMMAS, LIVENESS, MONITORED, SAFETY
 from dscheck.checker.notation.revisions import describe_former_revision
 from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -122,25 +123,31 @@ def prove(
         ModelError: the model is invalid, has no @always property, or lacks one of `properties`.
         KeyboardInterrupt: on Ctrl-C, if `raise_on_interrupt` is set.
     """
-    model = resolve_model(model, params, prove)
+    resolved = resolve_model(model, params, prove)
     request = from_arguments(
         ProofRequest,
         locals(),
         properties=None if properties is None else tuple(properties),
         memory=default_memory() if memory is None else memory,
     )
-    prover = _Prover(model, request, progress)
-    proof = raise_if_interrupted(prover.run) if raise_on_interrupt else prover.run()
+    budget = Budget(Limits(seconds=request.time, memory=request.memory))
+
+    def run() -> Proof:
+        return call_precisely(lambda model: _Prover(model, request, budget, progress).run(), resolved)
+
+    proof = raise_if_interrupted(run) if raise_on_interrupt else run()
     return proof.with_warnings_accounted(strict=strict)
 
 
 class _Prover:
     """The state of one call of `prove`."""
 
-    def __init__(self, model: Model, request: ProofRequest, progress: Progress | None) -> None:
+    def __init__(
+        self, model: Model, request: ProofRequest, budget: Budget, progress: Progress | None
+    ) -> None:
         self._last_report_seconds = float("-inf")
         self._model, self._request, self._progress = model, request, progress
-        self._budget = Budget(Limits(seconds=request.time, memory=request.memory))
+        self._budget = budget
         self._properties = _select_properties(model, translate_names(type(model), request.properties))
         self._lemmas = [declared.name for declared in model.declared("lemma")]
         self._dropped_lemmas: list[str] = []
@@ -173,7 +180,7 @@ class _Prover:
         The outcome is built afterwards, so that a limit cannot interrupt its construction.
         """
         try:
-            with enforce_limits(self._request.time, self._request.memory) as enforced:
+            with enforce_limits(self._budget.seconds_left, self._request.memory) as enforced:
                 build_outcome = self._run_phases()
         except ProofAborted as aborted:
             return self._build_proof(str(aborted.args[0]))
@@ -187,9 +194,12 @@ class _Prover:
         """Run the base case and the inductive step. Return a function that builds the outcome."""
         self._prepare()
         report = self._check_base_case()
+        # This tests the runs of the base case, and further down those of the inductive step too.
+        self._system.audit_precision(report.trace, report.states, self._budget)
         if report.finding is not None:
             return partial(self._report_violation, report)
         cti = self._check_inductive_step()
+        self._system.audit_precision((), report.states, self._budget, scope="any")
         if cti is not None:
             return partial(self._report_cti, cti)
         self._audited = self._system.audit(_AUDIT_SAMPLE_SIZE, self._budget.seconds_left)
@@ -299,15 +309,10 @@ class _Prover:
         verdict = _decide_verdict(stop, finding, account)
         selected = (*self._properties, *self._lemmas)
         is_proved = verdict is Verdict.HOLDS
-        # These two are warnings: of probable mistakes in the model, and of code that depends on the order of
-        # a dict.
         mistakes = find_mistakes_in_source(self._system, selected, is_complete=False) if is_proved else ()
-        order_warnings = (
-            self._system.dict_order_audit.find_warnings((), self._budget) if self._is_prepared else ()
-        )
         return Proof(
             verdict=verdict,
-            mistakes=tuple(dict.fromkeys((*mistakes, *order_warnings))),
+            mistakes=tuple(dict.fromkeys(mistakes)),
             account=account,
             origin=find_origin(type(self._model)),
             params=self._model.params,
@@ -362,7 +367,7 @@ class _Prover:
             assumptions=(
                 *describe_bounds(self._model),
                 *describe_zero_budgets(self._model),
-                *(self._system.dict_order_audit.describe_assumption() if self._is_prepared else ()),
+                *(self._system.list_assumptions() if self._is_prepared else ()),
             ),
         )
 

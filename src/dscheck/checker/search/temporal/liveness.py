@@ -172,6 +172,7 @@ def _explain_counterexample(system: System, tree: int, report: LivenessReport) -
     elif loop is None:
         # A bad prefix may need one more step to show why the formula is false. Other paths stay as they are.
         path, loop = complete_prefix(system, tree, path)
+    system.dict_order_audit.check_path(path)
     trace = replace(build_trace(system, path), loop=loop)
     finding = explain_liveness(system, tree, path, loop)
     return LivenessResult("violation", (), finding, trace, report.stuck, rests_on_view=rests_on_view)

@@ -1,0 +1,360 @@
+//! The loop that calls a model's methods on the states of a batch.
+//!
+//! A *tree* is the number of a method with fixed arguments, such as `timeout(s1)`. Its *reply* consists of
+//! results, each with a *leaf*:
+//!
+//! ```text
+//! the method                      the reply
+//! fails a guard                   the leaf `Disabled`
+//! is a step                       the number of its effects
+//! is a step that calls `choose`   a result for each enabled combination of choices
+//! is a property                   the number of its result
+//! raises                          none; `executor.decline` is called
+//! ```
+//!
+//! The *executor* is the Python object that drives the loop, and handles messages, counters and errors.
+//!
+//! If `vote(s1, s2)` fails a guard that does not depend on its second argument, so would `vote(s1, s3)`. The
+//! loop then skips that tree; see `share_guard`.
+
+use std::collections::BTreeMap;
+use std::collections::hash_map::Entry;
+use std::time::Instant;
+
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use pyo3::types::{PyBool, PyList, PyTuple};
+use pyo3::{PyTraverseError, PyVisit, intern};
+
+use super::batch::DirectBatch;
+use super::memo::Memo;
+use super::portable::{CommonNumbers, PortableReply};
+use super::state::{DirectState, needs_tracking};
+use crate::model::rules::{DirectResult, Leaf, Outcome, Picks};
+use crate::model::search::DirectQuery;
+use crate::python::rules::decode_leaf;
+use crate::util::hashing::FastMap;
+
+/// One query in this many is timed, for the profiler.
+const TIMING_STRIDE: usize = 32;
+
+/// How to run one tree.
+struct Call {
+    function: Py<PyAny>,
+    arguments: Py<PyTuple>,
+    /// Whether it is an action, rather than a property.
+    is_step: bool,
+    /// For a predicate that returns a bool: the leaf of `True`.
+    if_true: Option<i64>,
+    /// By the bytecode offset of a failed guard: the trees that fail it too.
+    shared_guards: FastMap<u32, Vec<u32>>,
+}
+
+/// Runs methods on a `DirectState`.
+#[pyclass(module = "dscheck._engine")]
+pub struct Dispatcher {
+    state: Py<DirectState>,
+    /// Python's `DirectRun`. Its `has_effects` says whether the run has done more than use cells.
+    run: Py<PyAny>,
+    /// The exceptions that the run has raised, even if it has caught them.
+    raised: Py<PyList>,
+    /// The exception of a failed guard.
+    disabled_class: Py<PyAny>,
+    /// Some actions do not raise it, but return the guard's bytecode offset as an instance of this class.
+    failed_guard_class: Py<PyAny>,
+    /// By tree.
+    calls: FastMap<u32, Call>,
+    memo: Memo,
+    /// The number of replies so far that needed a call.
+    call_count: u64,
+    /// Set in a forked process.
+    common: Option<CommonNumbers>,
+    /// Counts the states in which it has run trees.
+    round: u64,
+    /// For each tree, the last round in which a shared guard has disabled it.
+    disabled_in: Vec<u64>,
+}
+
+fn to_value_error(error: postcard::Error) -> PyErr {
+    PyValueError::new_err(error.to_string())
+}
+
+impl Dispatcher {
+    /// Calls `answer` for each run of a query, with its tree and step, while the state of that run is loaded.
+    fn for_each_run(
+        &mut self,
+        py: Python<'_>,
+        query: &DirectQuery,
+        mut answer: impl FnMut(&mut Dispatcher, u32, Option<u32>) -> PyResult<()>,
+    ) -> PyResult<()> {
+        self.round += 1;
+        self.memo.limit_size(&mut *self.state.try_borrow_mut(py)?);
+        self.state.try_borrow_mut(py)?.load(py, &query.state)?;
+        for &tree in &query.trees {
+            answer(self, tree, None)?;
+        }
+        // A step property runs in the state after the step.
+        for (outcome, tree, successor) in &query.steps {
+            self.state.try_borrow_mut(py)?.load(py, successor)?;
+            self.state.try_borrow_mut(py)?.other_state = Some(query.state.clone());
+            answer(self, *tree, Some(*outcome))?;
+        }
+        self.state.try_borrow_mut(py)?.other_state = None;
+        Ok(())
+    }
+
+    /// Appends the reply of a tree in the current state.
+    fn reply(
+        &mut self,
+        executor: &Bound<PyAny>,
+        tree: u32,
+        step: Option<u32>,
+        uses_memo: bool,
+        results: &mut Vec<DirectResult>,
+    ) -> PyResult<()> {
+        let (py, first, uses_memo) = (executor.py(), results.len(), uses_memo && step.is_none());
+        let result = |leaf| DirectResult { tree, step, picks: Picks::new(), leaf };
+        if self.disabled_in.get(tree as usize) == Some(&self.round) {
+            results.push(result(Leaf::Disabled));
+            return Ok(());
+        }
+        {
+            let state = &mut *self.state.try_borrow_mut(py)?;
+            if let Some(reply) = uses_memo.then(|| self.memo.find(tree, state)).flatten() {
+                results.extend_from_slice(reply);
+                return Ok(());
+            }
+            state.begin_call();
+        }
+        if let Entry::Vacant(new) = self.calls.entry(tree) {
+            let (function, arguments, is_step, if_true) =
+                executor.call_method1("prepare", (tree,))?.extract()?;
+            new.insert(Call { function, arguments, is_step, if_true, shared_guards: FastMap::default() });
+        }
+        self.call_count += 1;
+        let ran = if self.calls[&tree].is_step {
+            self.run_step(executor, tree, results)
+        } else {
+            self.run_predicate(executor, tree).map(|leaf| results.push(result(decode_leaf(leaf))))
+        };
+        if let Err(error) = ran {
+            results.truncate(first);
+            return executor.call_method1(intern!(py, "decline"), (tree, error.into_value(py))).map(drop);
+        }
+        if results.len() == first {
+            results.push(result(Leaf::Disabled));
+        }
+        let state = &mut *self.state.try_borrow_mut(py)?;
+        if let Some(reads) = state.reads.take().filter(|_| uses_memo) {
+            self.memo.add(tree, &reads, state, &results[first..]);
+            state.reads = Some(reads);
+        }
+        Ok(())
+    }
+
+    fn call<'py>(&self, py: Python<'py>, tree: u32) -> PyResult<Bound<'py, PyAny>> {
+        let call = &self.calls[&tree];
+        call.function.bind(py).call1(call.arguments.bind(py))
+    }
+
+    fn has_effects(&self, py: Python<'_>) -> PyResult<bool> {
+        self.run.bind(py).getattr(intern!(py, "has_effects"))?.is_truthy()
+    }
+
+    fn run_predicate(&self, executor: &Bound<PyAny>, tree: u32) -> PyResult<i64> {
+        let (py, result) = (executor.py(), self.call(executor.py(), tree)?);
+        let leaf = match (self.calls[&tree].if_true, result.cast_exact::<PyBool>()) {
+            (Some(if_true), Ok(result)) if !self.has_effects(py)? => if_true * i64::from(result.is_true()),
+            _ => executor.call_method1(intern!(py, "finish_reading"), (tree, result))?.extract()?,
+        };
+        let mut state = self.state.try_borrow_mut(py)?;
+        let has_only_read = state.discard(py)? && state.arities.is_empty();
+        if has_only_read && self.raised.bind(py).is_empty() { Ok(leaf) } else { needs_tracking() }
+    }
+
+    /// Runs a step once for each combination of its choices, depth first, and appends the enabled ones.
+    fn run_step(
+        &mut self,
+        executor: &Bound<PyAny>,
+        tree: u32,
+        results: &mut Vec<DirectResult>,
+    ) -> PyResult<()> {
+        let py = executor.py();
+        loop {
+            let leaf = self.run_branch(executor, tree)?;
+            let DirectState { picks, arities, .. } = &mut *self.state.try_borrow_mut(py)?;
+            if arities.len() < picks.len() {
+                return needs_tracking(); // the step depends on something outside the state
+            }
+            picks.resize(arities.len(), 0);
+            if leaf != Leaf::Disabled {
+                results.push(DirectResult { tree, step: None, picks: picks.as_slice().into(), leaf });
+            }
+            // Backtrack to the last choice that has another option.
+            while picks.last().is_some_and(|last| last + 1 == arities[picks.len() - 1]) {
+                picks.pop();
+            }
+            arities.clear();
+            match picks.last_mut() {
+                Some(last) => *last += 1,
+                None => return Ok(()),
+            }
+        }
+    }
+
+    fn run_branch(&mut self, executor: &Bound<PyAny>, tree: u32) -> PyResult<Leaf> {
+        let (py, raised) = (executor.py(), self.raised.bind(executor.py()).clone());
+        let guard = match self.call(py, tree) {
+            Ok(result) if result.is_none() && raised.is_empty() => return self.take_outcome(executor),
+            Ok(result) if result.get_type_ptr().cast() == self.failed_guard_class.as_ptr() => Some(result),
+            Ok(_) => return needs_tracking(),
+            Err(error) if error.get_type(py).is(&self.disabled_class) => {
+                // `raised` has the guard's own exception, unless the function keeps a list of its own.
+                raised.del_slice(raised.len().saturating_sub(1), raised.len())?;
+                error.traceback(py).map(|traceback| traceback.getattr(intern!(py, "tb_lasti"))).transpose()?
+            }
+            Err(error) => return Err(error),
+        };
+        if !raised.is_empty() {
+            return needs_tracking(); // the method has caught a failed guard or a ModelError
+        }
+        if self.has_effects(py)? {
+            self.run.call_method0(py, intern!(py, "clear"))?;
+        }
+        let has_chosen = {
+            let mut state = self.state.try_borrow_mut(py)?;
+            state.discard(py)?;
+            !state.arities.is_empty()
+        };
+        if let Some(offset) = guard.filter(|_| !has_chosen) {
+            self.share_guard(executor, tree, offset.extract()?)?;
+        }
+        Ok(Leaf::Disabled)
+    }
+
+    fn take_outcome(&self, executor: &Bound<PyAny>) -> PyResult<Leaf> {
+        let py = executor.py();
+        let (mut writes, blind_updates): (Vec<(u32, u32)>, _) = if self.has_effects(py)? {
+            executor.call_method0(intern!(py, "take_effects"))?.extract()?
+        } else {
+            Default::default()
+        };
+        writes.extend(DirectState::commit(self.state.bind(py), true)?);
+        Ok(Leaf::Outcome(self.state.try_borrow_mut(py)?.intern_outcome(Outcome { writes, blind_updates })))
+    }
+
+    /// Disables, for the current state, the other trees that would fail the guard at this bytecode offset.
+    fn share_guard(&mut self, executor: &Bound<PyAny>, tree: u32, offset: u32) -> PyResult<()> {
+        let call = self.calls.get_mut(&tree).expect("the tree has run");
+        let others = match call.shared_guards.entry(offset) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                new.insert(executor.call_method1("list_disabled", (tree, offset))?.extract()?)
+            }
+        };
+        for other in others.iter().map(|&other| other as usize) {
+            if other >= self.disabled_in.len() {
+                self.disabled_in.resize(other + 1, 0);
+            }
+            self.disabled_in[other] = self.round;
+        }
+        Ok(())
+    }
+}
+
+#[pymethods]
+impl Dispatcher {
+    #[new]
+    fn new(
+        state: Py<DirectState>,
+        run: Py<PyAny>,
+        raised: Py<PyList>,
+        disabled_class: Py<PyAny>,
+        failed_guard_class: Py<PyAny>,
+    ) -> Dispatcher {
+        let (calls, memo, disabled_in) = Default::default();
+        Dispatcher {
+            state,
+            run,
+            raised,
+            disabled_class,
+            failed_guard_class,
+            calls,
+            memo,
+            call_count: 0,
+            common: None,
+            round: 0,
+            disabled_in,
+        }
+    }
+
+    /// Sets the results of a batch. It takes those in `exported`, and runs the other trees. Returns the seconds
+    /// of each tree in a sample.
+    #[pyo3(signature = (executor, batch, uses_memo, exported = None, /))]
+    fn answer(
+        &mut self,
+        executor: &Bound<PyAny>,
+        batch: &mut DirectBatch,
+        uses_memo: bool,
+        exported: Option<&[u8]>,
+    ) -> PyResult<BTreeMap<u32, f64>> {
+        let (py, mut timings) = (executor.py(), BTreeMap::new());
+        let replies = exported.map(postcard::from_bytes::<Vec<PortableReply>>).transpose();
+        let mut replies = replies.map_err(to_value_error)?.unwrap_or_default().into_iter();
+        for (index, (query, results)) in batch.queries.iter().zip(&mut batch.results).enumerate() {
+            results.reserve(2 * query.run_count());
+            self.for_each_run(py, query, |this, tree, step| {
+                if let Some(reply) = replies.next().filter(|reply| !reply.is_empty()) {
+                    let state = &mut *this.state.try_borrow_mut(py)?;
+                    results.extend(reply.into_iter().map(|result| result.import(state, tree, step)));
+                    return Ok(());
+                }
+                let started = (index % TIMING_STRIDE == 0).then(Instant::now);
+                this.reply(executor, tree, step, uses_memo, results)?;
+                if let Some(started) = started {
+                    *timings.entry(tree).or_default() += started.elapsed().as_secs_f64();
+                }
+                Ok(())
+            })?;
+        }
+        Ok(timings)
+    }
+
+    /// In a forked process: runs the trees of a batch, and returns the replies for the parent's `answer`.
+    #[pyo3(signature = (executor, batch, /))]
+    fn export(&mut self, executor: &Bound<PyAny>, batch: &DirectBatch) -> PyResult<Vec<u8>> {
+        let (py, mut replies, mut results) = (executor.py(), Vec::new(), Vec::new());
+        let common = self.common.take().unwrap_or_else(|| CommonNumbers::new(py, &self.state.borrow(py)));
+        let count_facts = || executor.call_method0(intern!(py, "count_facts"))?.extract::<usize>();
+        let mut facts = count_facts()?;
+        for query in &batch.queries {
+            self.for_each_run(py, query, |this, tree, step| {
+                let (calls_before, facts_before) = (this.call_count, facts);
+                results.clear();
+                this.reply(executor, tree, step, true, &mut results)?;
+                if this.call_count > calls_before {
+                    facts = count_facts()?;
+                }
+                // A tree without a call has failed a shared guard.
+                let call = this.calls.get(&tree);
+                let is_step = call.is_none_or(|call| call.is_step);
+                let is_portable = is_step || call.is_some_and(|call| call.if_true.is_some());
+                let reply = if is_portable && facts == facts_before { results.as_slice() } else { &[] };
+                replies.push(common.export(&*this.state.try_borrow(py)?, reply, is_step));
+                Ok(())
+            })?;
+        }
+        self.common = Some(common);
+        postcard::to_stdvec(&replies).map_err(to_value_error)
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        for call in self.calls.values() {
+            visit.call(&call.function)?;
+            visit.call(&call.arguments)?;
+        }
+        visit.call(&self.state)?;
+        visit.call(&self.run)?;
+        visit.call(&self.raised)
+    }
+}

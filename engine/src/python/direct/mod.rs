@@ -1,0 +1,40 @@
+//! Direct runs: a model's methods run on built-in objects, without recording a footprint.
+//!
+//! A *cell* is a variable or an entry of a table, with the slots that hold it. It is thawed when a method
+//! first reads it, and compared with its snapshots when the method has ended:
+//!
+//! ```text
+//! self.log                 `access` finds the cell, and `state` builds a list from its slot
+//! self.log.append(entry)   is a call of the built-in method, which the engine does not see
+//! return                   `commit` freezes the list into a write of that slot; `state` undoes the change
+//! ```
+//!
+//! * `batch` has the runs that a search asks for.
+//! * `dispatcher` calls their methods, once for each combination of their choices.
+//! * `memo` reuses the result of a method in states that agree in all variables that it has read.
+//! * `portable` passes replies from a forked process to its parent.
+//! * `slots` numbers the values that are written.
+
+mod access;
+mod batch;
+mod commit;
+mod dispatcher;
+mod memo;
+mod portable;
+mod slots;
+mod state;
+
+use pyo3::exceptions::PyException;
+use pyo3::prelude::*;
+
+pub use batch::DirectBatch;
+
+pyo3::create_exception!(_engine, NeedsTracking, PyException, "Only a tracked run can do or report this.");
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<DirectBatch>()?;
+    module.add_class::<state::DirectState>()?;
+    module.add_class::<dispatcher::Dispatcher>()?;
+    module.add("VariableBase", access::create(module.py())?)?;
+    module.add_function(wrap_pyfunction!(access::call_with_states, module)?)
+}

@@ -1,0 +1,621 @@
+//! `DirectState`: one state of a model, whose variables are thawed on demand.
+//!
+//! A thawed cell is kept for later runs and states, for as long as its *version* stays the same. That is the
+//! number in its slot or, if it has several slots, a number for their contents.
+
+use std::mem::{swap, take};
+use std::ops::Range;
+use std::sync::{Arc, RwLock};
+
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use pyo3::types::{PyList, PySet, PyTuple};
+use pyo3::{PyTraverseError, PyVisit, intern};
+
+use super::NeedsTracking;
+use super::commit::Buffers;
+use super::slots::{Part, Parts, Slot};
+use crate::model::rules::{RuleSet, StateKey};
+use crate::python::rules::Rules;
+use crate::python::values::classes::{Class, Kind};
+use crate::python::values::heap::{Change, Snapshots};
+use crate::python::values::packed::{Packed, Recorder};
+use crate::python::values::sharing::{Sharing, Site, Step};
+use crate::util::hashing::FastMap;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    /// One slot, with any value.
+    Value,
+    /// One slot, with the items of a list or deque.
+    Sequence,
+    /// A slot for each member.
+    Set,
+    /// A slot for each key, with the tuple `(value,)`, or `(value, position)` if the order is stored.
+    Dict,
+    /// A cell for each key.
+    Table,
+}
+
+pub struct Cell {
+    pub form: Form,
+    /// Python's `Cell`, which has methods for the rare cases.
+    pub handle: Py<PyAny>,
+    pub site: Site,
+    /// Unless it is a `Value`: the class of its object, and the children that this has while it is empty.
+    pub empty: Option<(&'static Class, Vec<Py<PyAny>>)>,
+    /// Whether the dicts in its values keep their order.
+    pub keeps_order: bool,
+    pub has_positions: bool,
+    /// Its only slot, or the slots of all members so far, in canonical order.
+    pub slots: Vec<u32>,
+    /// The slots of the members in the current state, in ascending order.
+    pub present: Vec<u32>,
+    pub slot_of: FastMap<Part, u32>,
+    /// The keys and cells of a table.
+    pub entries: Vec<(Py<PyAny>, u32)>,
+    table: Option<u32>,
+    /// For a set: all possible members in canonical order, if they are known.
+    universe: Option<Py<PyTuple>>,
+    version: Option<u32>,
+    /// The last value of `DirectState::call` at which it was read.
+    read_in: u64,
+}
+
+/// An item, entry or value that was thawed from a `Packed`.
+pub struct ThawedPart {
+    pub object: Py<PyAny>,
+    pub packed: Py<PyAny>,
+    pub site: Site,
+    /// Its containers, among the snapshots of its cell.
+    pub snapshots: Range<usize>,
+}
+
+#[derive(Default)]
+pub struct Thawed {
+    version: Option<u32>,
+    pub object: Option<Py<PyAny>>,
+    pub snapshots: Snapshots,
+    pub parts: Vec<ThawedPart>,
+    /// What the current run has done to it. For a table, this includes its entries.
+    pub change: Change,
+    /// The object that the variable holds in the current run, if that has used it.
+    pub current: Option<Py<PyAny>>,
+    pub is_read: bool,
+    pub is_assigned: bool,
+}
+
+/// The objects of a run.
+#[derive(Default)]
+pub struct Objects {
+    /// By cell.
+    pub thawed: Vec<Thawed>,
+    /// The cells of the variables that the run has read or assigned.
+    pub used: Vec<u32>,
+    /// The containers that it has assigned. Their changes are undone, since they may be globals.
+    borrowed: Snapshots,
+}
+
+/// Something that a run has read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Read {
+    Cell(u32),
+    Slot(u32),
+}
+
+#[pyclass(module = "dscheck._engine")]
+pub struct DirectState {
+    /// The engine's tables for the model, which number the outcomes. Other threads share them.
+    pub rules: Arc<RwLock<RuleSet>>,
+    pub sharing: Py<Sharing>,
+    state: StateKey,
+    /// While a step property runs: the state before the step or, during `before(...)`, the one after it.
+    pub other_state: Option<StateKey>,
+    /// Counts the moves to a state.
+    #[pyo3(get)]
+    loads: u64,
+    /// The number of each slot's current value, and a copy for Python.
+    pub numbers: Vec<u32>,
+    python_numbers: Py<PyList>,
+    pub slots: Vec<Slot>,
+    pub cells: Vec<Cell>,
+    /// By the addresses of a model or node, and of a variable's descriptor.
+    by_variable: FastMap<(usize, usize), u32>,
+    pub versions: FastMap<Box<[u32]>, u32>,
+    pub parts: Parts,
+    /// Whether equal items may become one object. It is false if the model might notice that, by using `is`.
+    pub merges_items: bool,
+    pub objects: Objects,
+    /// A second set of objects, for the state before a step.
+    other_objects: Objects,
+    pub buffers: Buffers,
+    /// Counts the calls of methods. The runs for all choices of one call count as one.
+    call: u64,
+    /// What the current call has read, in order; `None` if that is not known.
+    pub reads: Option<Vec<Read>>,
+    /// For each choice of the current run, the index of the option to take; later ones take the first.
+    pub picks: Vec<u32>,
+    /// The number of options of each choice so far.
+    pub arities: Vec<u32>,
+    disabled_class: Py<PyAny>,
+}
+
+pub fn needs_tracking<T>() -> PyResult<T> {
+    Err(NeedsTracking::new_err(()))
+}
+
+impl DirectState {
+    pub fn find_cell(&self, owner: &Bound<PyAny>, variable: &Bound<PyAny>) -> Option<u32> {
+        self.by_variable.get(&(owner.as_ptr() as usize, variable.as_ptr() as usize)).copied()
+    }
+
+    pub fn begin_call(&mut self) {
+        self.call += 1;
+        self.reads.get_or_insert_default().clear();
+        self.picks.clear();
+        self.arities.clear();
+    }
+
+    pub fn version(&mut self, read: Read) -> u32 {
+        let number = match read {
+            Read::Slot(slot) => return self.numbers[slot as usize],
+            Read::Cell(number) => number as usize,
+        };
+        let cell = &self.cells[number];
+        let contents: Vec<u32> = match (cell.form, cell.version) {
+            (Form::Value | Form::Sequence, _) => return self.numbers[cell.slots[0] as usize],
+            (_, Some(version)) => return version,
+            (Form::Set, _) => cell.present.clone(),
+            (Form::Dict, _) => {
+                cell.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect()
+            }
+            (Form::Table, _) => (0..cell.entries.len())
+                .map(|position| self.version(Read::Cell(self.cells[number].entries[position].1)))
+                .collect(),
+        };
+        let next = self.versions.len() as u32;
+        *self.cells[number].version.insert(*self.versions.entry(contents.into()).or_insert(next))
+    }
+
+    /// Frees the numbers of versions. No run may be in progress.
+    pub fn forget_versions(&mut self) {
+        self.versions = FastMap::default();
+        self.cells.iter_mut().for_each(|cell| cell.version = None);
+        let thawed = self.objects.thawed.iter_mut().chain(&mut self.other_objects.thawed);
+        thawed.for_each(|thawed| thawed.version = None);
+    }
+
+    /// Returns the object that a variable holds.
+    pub fn read<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
+        let (cell, thawed) = (&mut self.cells[number as usize], &mut self.objects.thawed[number as usize]);
+        if let Some(current) = &mut thawed.current {
+            // An assigned set must iterate in canonical order too.
+            if cell.form == Form::Set && current.bind(py).is_exact_instance_of::<PySet>() {
+                *current = cell.handle.call_method1(py, intern!(py, "wrap_set"), (&*current,))?;
+            }
+            return Ok(current.bind(py).clone());
+        }
+        self.note_read(number);
+        let object = self.thaw(py, number)?;
+        let thawed = &mut self.objects.thawed[number as usize];
+        (thawed.current, thawed.is_read) = (Some(object.clone().unbind()), true);
+        self.objects.used.push(number);
+        Ok(object)
+    }
+
+    fn note_read(&mut self, number: u32) {
+        let cell = &mut self.cells[number as usize];
+        if let Some(reads) = self.reads.as_mut().filter(|_| cell.read_in != self.call) {
+            cell.read_in = self.call;
+            reads.push(Read::Cell(number));
+        }
+    }
+
+    fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
+        self.slots[slot as usize].values.bind(py).get_item(self.numbers[slot as usize] as usize)
+    }
+
+    fn thaw<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
+        let version = Some(self.version(Read::Cell(number)));
+        let thawed = &mut self.objects.thawed[number as usize];
+        if let Some(object) = thawed.object.as_ref().filter(|_| thawed.version == version) {
+            return Ok(object.bind(py).clone());
+        }
+        let mut thawed = take(thawed);
+        thawed.snapshots.clear();
+        thawed.parts.clear();
+        let object = self.build(py, number, &mut thawed)?;
+        (thawed.version, thawed.object) = (version, Some(object.clone().unbind()));
+        self.objects.thawed[number as usize] = thawed;
+        Ok(object)
+    }
+
+    /// Creates the object of a cell. `thawed` still has the previous one.
+    fn build<'py>(
+        &mut self,
+        py: Python<'py>,
+        number: u32,
+        thawed: &mut Thawed,
+    ) -> PyResult<Bound<'py, PyAny>> {
+        let cell = &self.cells[number as usize];
+        let Some((class, header)) = &cell.empty else {
+            return self.thaw_part(self.value(py, cell.slots[0])?, cell.site, None, thawed);
+        };
+        let (class, site) = (*class, cell.site);
+        let mut children: Vec<_> = header.iter().map(|child| child.bind(py).clone()).collect();
+        match cell.form {
+            Form::Table => {
+                for position in 0..cell.entries.len() {
+                    let (key, entry) = &self.cells[number as usize].entries[position];
+                    children.push(key.bind(py).clone());
+                    children.push(self.thaw(py, *entry)?);
+                }
+            }
+            Form::Set => children.extend(self.list_members(py, cell).into_iter().map(|(_, member)| member)),
+            Form::Dict => {
+                let mut entries = Vec::new();
+                for (slot, key) in self.list_members(py, cell) {
+                    let entry = self.value(py, slot)?;
+                    let position: usize = if cell.has_positions { entry.get_item(1)?.extract()? } else { 0 };
+                    entries.push((position, key, entry.get_item(0)?));
+                }
+                entries.sort_by_key(|(position, ..)| *position);
+                for (_, key, value) in entries {
+                    let value = self.thaw_part(value, site, Some(Step::Key(&key)), thawed)?;
+                    children.extend([key, value]);
+                }
+            }
+            _ => {
+                let items = self.value(py, cell.slots[0])?.getattr(intern!(py, "items"))?;
+                for item in items.cast::<PyTuple>()? {
+                    children.push(self.thaw_part(item, site, Some(Step::Any), thawed)?);
+                }
+            }
+        }
+        let object = match thawed.object.take().map(|object| object.into_bound(py)) {
+            Some(set) if class.kind == Kind::Set => class.refill(&set, &children).map(|()| set)?,
+            _ => class.build(py, &children)?,
+        };
+        if class.kind == Kind::Set {
+            let order = match &self.cells[number as usize].universe {
+                Some(universe) => universe.bind(py).clone(),
+                None => PyTuple::new(py, &children)?,
+            };
+            object.setattr(intern!(py, "_order"), order)?;
+        }
+        thawed.snapshots.add(&object, class, Some(site), &mut children)?;
+        Ok(object)
+    }
+
+    /// Returns the slots and the elements or keys of a set or dict, in canonical order.
+    fn list_members<'py>(&self, py: Python<'py>, cell: &Cell) -> Vec<(u32, Bound<'py, PyAny>)> {
+        let member = |slot: u32| Some((slot, self.slots[slot as usize].member.as_ref()?.bind(py).clone()));
+        let mut members: Vec<_> = cell.present.iter().copied().filter_map(member).collect();
+        members.sort_unstable_by_key(|(slot, _)| self.slots[*slot as usize].rank);
+        members
+    }
+
+    /// Thaws a stored value, which is at `site` or one `step` below it.
+    fn thaw_part<'py>(
+        &self,
+        value: Bound<'py, PyAny>,
+        site: Site,
+        step: Option<Step>,
+        thawed: &mut Thawed,
+    ) -> PyResult<Bound<'py, PyAny>> {
+        let Ok(packed) = value.cast_exact::<Packed>() else { return Ok(value) };
+        let sharing = &mut *self.sharing.try_borrow_mut(value.py())?;
+        let (site, first) =
+            (step.map_or(Ok(site), |step| sharing.child(site, step))?, thawed.snapshots.all.len());
+        let mut recorder = Recorder { sharing, snapshots: &mut thawed.snapshots, merge: None };
+        let object = packed.get().thaw_at(value.py(), Some((&mut recorder, site)))?;
+        let snapshots = first..thawed.snapshots.all.len();
+        thawed.parts.push(ThawedPart {
+            object: object.clone().unbind(),
+            packed: value.unbind(),
+            site,
+            snapshots,
+        });
+        Ok(object)
+    }
+
+    /// Finds the containers that the run has changed. An assignment counts as any change.
+    pub fn compare(&mut self, py: Python<'_>) -> PyResult<Change> {
+        let (sharing, stack) = (&mut *self.sharing.try_borrow_mut(py)?, &mut Vec::new());
+        let (mut total, thawed) = (Change::None, &mut self.objects.thawed);
+        for number in self.objects.used.iter().map(|&number| number as usize) {
+            if thawed[number].is_read {
+                let mut change = thawed[number].snapshots.compare(py, sharing, stack)?;
+                for (_, entry) in &self.cells[number].entries {
+                    let entry = &mut thawed[*entry as usize];
+                    entry.change = entry.snapshots.compare(py, sharing, stack)?;
+                    change = change.max(entry.change);
+                }
+                thawed[number].change = change;
+            }
+            total = total.max(if thawed[number].is_assigned { Change::Any } else { thawed[number].change });
+        }
+        Ok(total)
+    }
+
+    /// Undoes the assignments of the run, and the changes that `compare` has found.
+    pub fn undo(&mut self, py: Python<'_>) -> PyResult<()> {
+        let (Objects { thawed, used, borrowed }, stack) = (&mut self.objects, &mut Vec::new());
+        // A borrowed container may be part of a variable too. Restoring it then outdates the comparison.
+        let is_outdated =
+            !borrowed.all.is_empty() && borrowed.compare(py, &mut Sharing::default(), stack)? != Change::None;
+        borrowed.restore(py, stack)?;
+        borrowed.clear();
+        for number in used.drain(..) {
+            let variable = &mut thawed[number as usize];
+            (variable.current, variable.is_read, variable.is_assigned) = (None, false, false);
+            if variable.change == Change::None && !is_outdated {
+                continue;
+            }
+            for cell in self.cells[number as usize].entries.iter().map(|(_, entry)| *entry).chain([number]) {
+                let cell = &mut thawed[cell as usize];
+                if take(&mut cell.change) == Change::None && !is_outdated {
+                    continue;
+                }
+                if is_outdated {
+                    cell.object = None;
+                    thawed[number as usize].version = None;
+                } else {
+                    cell.snapshots.restore(py, stack)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves to another state.
+    pub fn load(&mut self, py: Python<'_>, state: &StateKey) -> PyResult<()> {
+        for (slot, number) in state.changes_from(&self.state) {
+            self.python_numbers.bind(py).set_item(slot as usize, number)?;
+            self.set_slot(slot, number);
+        }
+        (self.state, self.loads) = (state.clone(), self.loads + 1);
+        Ok(())
+    }
+
+    fn set_slot(&mut self, slot: u32, number: u32) {
+        let before = std::mem::replace(&mut self.numbers[slot as usize], number);
+        let Some(cell) = self.slots[slot as usize].cell.map(|cell| &mut self.cells[cell as usize]) else {
+            return;
+        };
+        if matches!(cell.form, Form::Set | Form::Dict) && (before == 0) != (number == 0) {
+            match cell.present.binary_search(&slot) {
+                Ok(position) => drop(cell.present.remove(position)),
+                Err(position) => cell.present.insert(position, slot),
+            }
+        }
+        cell.version = None;
+        if let Some(table) = cell.table {
+            self.cells[table as usize].version = None;
+        }
+    }
+}
+
+#[pymethods]
+impl DirectState {
+    /// `numbers` is an empty list, in which it keeps the current state. `key` and `represent` are as in
+    /// `Parts`, and `disabled_class` is the exception for a choice without options.
+    #[new]
+    fn new(
+        rules: &Rules,
+        numbers: Py<PyList>,
+        sharing: Py<Sharing>,
+        key: Py<PyAny>,
+        represent: Py<PyAny>,
+        disabled_class: Py<PyAny>,
+        merges_items: bool,
+    ) -> DirectState {
+        DirectState {
+            rules: Arc::clone(&rules.shared),
+            sharing,
+            state: StateKey::default(),
+            other_state: None,
+            loads: 0,
+            numbers: Vec::new(),
+            python_numbers: numbers,
+            slots: Vec::new(),
+            cells: Vec::new(),
+            by_variable: FastMap::default(),
+            versions: FastMap::default(),
+            parts: Parts::new(key, represent),
+            merges_items,
+            objects: Objects::default(),
+            other_objects: Objects::default(),
+            buffers: Buffers::default(),
+            call: 1,
+            reads: None,
+            picks: Vec::new(),
+            arities: Vec::new(),
+            disabled_class,
+        }
+    }
+
+    /// Adds the cell that Python's `Cell` describes, and returns its number. A table follows its entries.
+    fn add_cell(&mut self, handle: Bound<PyAny>) -> PyResult<u32> {
+        let form = match handle.getattr("form")?.extract::<String>()?.as_str() {
+            "value" => Form::Value,
+            "sequence" => Form::Sequence,
+            "set" => Form::Set,
+            "dict" => Form::Dict,
+            "table" => Form::Table,
+            other => return Err(PyValueError::new_err(format!("there is no form of cell called {other:?}"))),
+        };
+        let (number, mut empty) = (self.cells.len() as u32, None);
+        if form != Form::Value {
+            let (object, mut header) = (handle.getattr("empty")?, Vec::new());
+            let class = Class::of(&object)?;
+            class.list_children(&object, &mut header)?;
+            empty = Some((class, header.into_iter().map(Bound::unbind).collect()));
+        }
+        let entries: Vec<(Py<PyAny>, u32)> = handle.getattr("entries")?.extract()?;
+        entries.iter().for_each(|(_, entry)| self.cells[*entry as usize].table = Some(number));
+        self.cells.push(Cell {
+            form,
+            site: handle.getattr("site")?.extract()?,
+            empty,
+            keeps_order: handle.getattr("keeps_order")?.extract()?,
+            has_positions: handle.getattr("has_positions")?.extract()?,
+            slots: Vec::new(),
+            present: Vec::new(),
+            slot_of: FastMap::default(),
+            entries,
+            table: None,
+            universe: handle.getattr("universe")?.extract()?,
+            version: None,
+            read_in: 0,
+            handle: handle.unbind(),
+        });
+        self.objects.thawed.push(Thawed::default());
+        self.other_objects.thawed.push(Thawed::default());
+        Ok(number)
+    }
+
+    /// Makes a cell that of a variable of the model or of a node. The caller keeps both objects alive.
+    fn add_variable(&mut self, owner: &Bound<PyAny>, variable: &Bound<PyAny>, cell: u32) {
+        self.by_variable.insert((owner.as_ptr() as usize, variable.as_ptr() as usize), cell);
+    }
+
+    /// Adds the next slot, which holds 0. If it is for a member of a set or dict, `member` has the element
+    /// or key, and its position among those of the cell.
+    #[pyo3(signature = (values, intern, cell = None, member = None, /))]
+    fn add_slot(
+        &mut self,
+        py: Python<'_>,
+        values: Py<PyList>,
+        intern: Py<PyAny>,
+        cell: Option<u32>,
+        member: Option<(Bound<PyAny>, usize)>,
+    ) -> PyResult<()> {
+        let number = self.slots.len() as u32;
+        self.slots.push(Slot::new(values, intern));
+        self.numbers.push(0);
+        self.python_numbers.bind(py).append(0)?;
+        self.slots[number as usize].cell = cell;
+        let Some(cell) = cell.map(|cell| &mut self.cells[cell as usize]) else { return Ok(()) };
+        let Some((member, position)) = member else {
+            cell.slots.push(number);
+            return Ok(());
+        };
+        cell.slots.insert(position, number);
+        for (rank, &slot) in cell.slots.iter().enumerate().skip(position) {
+            self.slots[slot as usize].rank = rank as u32;
+        }
+        cell.slot_of.insert(self.parts.number_stored(&member)?, number);
+        self.slots[number as usize].member = Some(member.unbind());
+        Ok(())
+    }
+
+    /// Moves to the other state of the step whose property is running. Returns false if there is none.
+    fn switch_state(&mut self, py: Python<'_>) -> PyResult<bool> {
+        let Some(other) = self.other_state.take() else { return Ok(false) };
+        self.other_state = Some(self.state.clone());
+        swap(&mut self.objects, &mut self.other_objects);
+        self.load(py, &other).map(|()| true)
+    }
+
+    /// Assigns a variable.
+    #[pyo3(signature = (cell, value, /))]
+    fn assign(&mut self, cell: u32, mut value: Bound<PyAny>) -> PyResult<()> {
+        let (py, thawed) = (value.py(), &mut self.objects.thawed[cell as usize]);
+        if thawed.current.as_ref().is_some_and(|current| current.is(&value)) && thawed.is_assigned {
+            return Ok(());
+        }
+        if let Cell { empty: Some((expected, _)), handle, .. } = &self.cells[cell as usize] {
+            if !value.get_type().is(&expected.built) && !value.is_exact_instance_of::<PySet>() {
+                value = handle.bind(py).call_method1(intern!(py, "convert"), (value,))?;
+            }
+            let class = Class::of(&value)?;
+            if class.is_mutable() && !thawed.object.as_ref().is_some_and(|own| own.is(&value)) {
+                self.objects.borrowed.add(&value, class, None, &mut Vec::new())?;
+            }
+        }
+        if thawed.current.replace(value.unbind()).is_none() {
+            self.objects.used.push(cell);
+        }
+        thawed.is_assigned = true;
+        self.note_read(cell); // the writes are the differences from the old value
+        Ok(())
+    }
+
+    /// Returns the object that a variable holds.
+    #[pyo3(signature = (cell, /))]
+    fn read_cell<'py>(&mut self, py: Python<'py>, cell: u32) -> PyResult<Bound<'py, PyAny>> {
+        self.read(py, cell)
+    }
+
+    /// Returns the value of a slot that belongs to no cell.
+    #[pyo3(signature = (slot, /))]
+    fn read_slot<'py>(&mut self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
+        if let Some(reads) = self.reads.as_mut().filter(|reads| !reads.contains(&Read::Slot(slot))) {
+            reads.push(Read::Slot(slot));
+        }
+        self.value(py, slot)
+    }
+
+    /// Notes that the run has read something that `reads` cannot express.
+    fn note_other_read(&mut self) {
+        self.reads = None;
+    }
+
+    /// Returns the option that the next pick selects.
+    #[pyo3(signature = (options, /))]
+    fn choose<'py>(&mut self, options: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
+        let Ok(count @ 1..) = u32::try_from(options.len()?) else {
+            let is_empty = options.is_empty()?;
+            return if is_empty {
+                Err(PyErr::from_value(self.disabled_class.bind(options.py()).call0()?))
+            } else {
+                needs_tracking()
+            };
+        };
+        let pick = self.picks.get(self.arities.len()).copied().unwrap_or(0);
+        self.arities.push(count);
+        options.get_item(pick)
+    }
+
+    /// Ends a run, and undoes it. Returns whether it has only read the variables.
+    pub fn discard(&mut self, py: Python<'_>) -> PyResult<bool> {
+        if self.objects.used.is_empty() {
+            return Ok(true);
+        }
+        let change = self.compare(py)?;
+        self.undo(py)?;
+        Ok(change != Change::Any)
+    }
+
+    /// Ends the run of a refinement mapping on this abstract state. Returns the (slot, number) writes.
+    fn take_writes(this: &Bound<Self>) -> PyResult<Vec<(u32, u32)>> {
+        DirectState::commit(this, false)
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        for cell in &self.cells {
+            visit.call(&cell.handle)?;
+            visit.call(&cell.universe)?;
+            cell.entries.iter().try_for_each(|(key, _)| visit.call(key))?;
+        }
+        for thawed in self.objects.thawed.iter().chain(&self.other_objects.thawed) {
+            visit.call(&thawed.object)?;
+            visit.call(&thawed.current)?;
+            thawed
+                .parts
+                .iter()
+                .try_for_each(|part| visit.call(&part.object).and(visit.call(&part.packed)))?;
+            thawed.snapshots.traverse(&visit)?;
+        }
+        self.slots.iter().try_for_each(|slot| slot.traverse(&visit))?;
+        self.parts.traverse(&visit)
+    }
+
+    fn __clear__(&mut self) {
+        self.by_variable.clear();
+        self.slots.clear();
+        self.cells.clear();
+        (self.objects, self.other_objects) = Default::default();
+    }
+}

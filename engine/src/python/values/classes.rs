@@ -1,0 +1,332 @@
+//! Takes the objects of each class apart, and builds them again.
+//!
+//! The *children* of an object are a flat list of what it holds:
+//!
+//! ```text
+//! list, tuple, set   the items
+//! deque              maxlen, and the items
+//! dict               key, value, key, value, ...; a defaultdict has its factory first
+//! record             the value of each declared field, and then name, value, ... of other attributes
+//! ```
+//!
+//! Python's `describe` says which of these a class is. See `notation/codec.py`.
+
+use std::sync::{LazyLock, Mutex, OnceLock};
+
+use pyo3::exceptions::{PyRuntimeError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyFrozenSet, PyList, PySet, PyString, PyTuple};
+use pyo3::{ffi, intern};
+
+use super::{InvalidValue, sorted_set};
+use crate::util::hashing::FastMap;
+
+/// Python's part of the codec.
+pub struct Hooks {
+    describe: Py<PyAny>,
+    /// Validates an object of the kind `Leaf`, and returns its identity as plain data.
+    pub identify_leaf: Py<PyAny>,
+    /// For an object of the kind `Proxy`: returns the object whose address identifies it, and its content.
+    pub resolve_proxy: Py<PyAny>,
+    /// Returns the members of a set in canonical order.
+    pub sort_members: Py<PyAny>,
+    /// The classes of most objects, which are found without a lock.
+    common: Vec<(usize, &'static Class)>,
+}
+
+static HOOKS: OnceLock<Hooks> = OnceLock::new();
+
+/// By the address of a class. Entries are never removed, and keep their classes alive.
+static CLASSES: LazyLock<Mutex<FastMap<usize, &'static Class>>> = LazyLock::new(Mutex::default);
+
+/// Supplies the functions of `Hooks`. Only the first call has an effect.
+#[pyfunction]
+pub fn configure_codec(
+    describe: Bound<PyAny>,
+    identify_leaf: Py<PyAny>,
+    resolve_proxy: Py<PyAny>,
+    sort_members: Py<PyAny>,
+    common_classes: Vec<Bound<PyAny>>,
+) -> PyResult<()> {
+    let load = |class: &Bound<PyAny>| Ok((class.as_ptr() as usize, Class::load(&describe, class)?));
+    let common = common_classes.iter().map(load).collect::<PyResult<_>>()?;
+    HOOKS.get_or_init(|| Hooks {
+        describe: describe.unbind(),
+        identify_leaf,
+        resolve_proxy,
+        sort_members,
+        common,
+    });
+    Ok(())
+}
+
+pub fn hooks() -> PyResult<&'static Hooks> {
+    HOOKS.get().ok_or_else(|| PyRuntimeError::new_err("the codec is not configured"))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// Equal only to itself, like a node or a member of an enum.
+    Identity,
+    /// Any other immutable object that is not taken apart, such as a date; or an invalid object.
+    Leaf,
+    /// Stands for another object, like the object through which a method accesses a set variable.
+    Proxy,
+    Tuple,
+    FrozenSet,
+    FrozenRecord,
+    List,
+    Deque,
+    Set,
+    /// A dict or a Counter.
+    Dict,
+    DefaultDict,
+    OrderedDict,
+    Record,
+}
+
+pub struct Class {
+    pub kind: Kind,
+    /// The class of the objects that are built. For a read-only constant list, it is `list`.
+    pub built: Py<PyAny>,
+    /// The declared fields of a record, each with whether it is in `__slots__`.
+    pub fields: Vec<(Py<PyString>, bool)>,
+    has_dict: bool,
+    /// Attributes that only cache results, and are no part of the value.
+    caches: Vec<Py<PyString>>,
+    /// Whether the user has declared one of them.
+    pub has_own_caches: bool,
+    /// Whether it is that of a model's read-only constants.
+    pub is_constant: bool,
+    _described: Py<PyAny>,
+}
+
+/// The stand-in for a field that an object lacks.
+fn missing(py: Python<'_>) -> Bound<'_, PyAny> {
+    py.get_type::<InvalidValue>().into_any()
+}
+
+impl Class {
+    pub fn of(object: &Bound<PyAny>) -> PyResult<&'static Class> {
+        let (address, hooks) = (object.get_type_ptr() as usize, hooks()?);
+        if let Some((_, class)) = hooks.common.iter().find(|(common, _)| *common == address) {
+            return Ok(class);
+        }
+        let classes = || CLASSES.lock().expect("no code panics with this lock");
+        if let Some(class) = classes().get(&address) {
+            return Ok(class);
+        }
+        let class = Class::load(hooks.describe.bind(object.py()), object.get_type().as_any())?;
+        Ok(classes().entry(address).or_insert(class))
+    }
+
+    fn load(describe: &Bound<PyAny>, class: &Bound<PyAny>) -> PyResult<&'static Class> {
+        let (kind, built, fields, has_dict, caches, has_own_caches): (String, _, _, _, _, _) =
+            describe.call1((class,))?.extract()?;
+        let kind = match kind.as_str() {
+            "identity" => Kind::Identity,
+            "leaf" => Kind::Leaf,
+            "proxy" => Kind::Proxy,
+            "tuple" => Kind::Tuple,
+            "frozenset" => Kind::FrozenSet,
+            "frozen record" => Kind::FrozenRecord,
+            "list" => Kind::List,
+            "deque" => Kind::Deque,
+            "set" => Kind::Set,
+            "dict" => Kind::Dict,
+            "defaultdict" => Kind::DefaultDict,
+            "OrderedDict" => Kind::OrderedDict,
+            "record" => Kind::Record,
+            _ => return Err(PyValueError::new_err(format!("there is no kind of class called {kind:?}"))),
+        };
+        let (is_constant, _described) = (class.hasattr("_builtin_class")?, class.clone().unbind());
+        Ok(Box::leak(Box::new(Class {
+            kind,
+            built,
+            fields,
+            has_dict,
+            caches,
+            has_own_caches,
+            is_constant,
+            _described,
+        })))
+    }
+
+    pub fn is_mutable(&self) -> bool {
+        !matches!(
+            self.kind,
+            Kind::Identity | Kind::Leaf | Kind::Proxy | Kind::Tuple | Kind::FrozenSet | Kind::FrozenRecord
+        )
+    }
+
+    /// Returns the position of the first child that is a key or a name, if the class has such children.
+    pub fn first_key(&self) -> Option<usize> {
+        match self.kind {
+            Kind::Dict | Kind::OrderedDict => Some(0),
+            Kind::DefaultDict => Some(1),
+            Kind::Record | Kind::FrozenRecord => Some(self.fields.len()),
+            _ => None,
+        }
+    }
+
+    /// Appends the children of an object of this class.
+    pub fn list_children<'py>(
+        &self,
+        object: &Bound<'py, PyAny>,
+        children: &mut Vec<Bound<'py, PyAny>>,
+    ) -> PyResult<()> {
+        let py = object.py();
+        match self.kind {
+            Kind::List => children.extend(object.cast::<PyList>()?.iter()),
+            Kind::Tuple => children.extend(object.cast::<PyTuple>()?.iter()),
+            Kind::Set => sorted_set::list_unsorted(object, children)?,
+            Kind::FrozenSet => children.extend(object.cast::<PyFrozenSet>()?.iter()),
+            Kind::Deque => {
+                children.push(object.getattr(intern!(py, "maxlen"))?);
+                for item in object.try_iter()? {
+                    children.push(item?);
+                }
+            }
+            Kind::Dict | Kind::DefaultDict => {
+                if self.kind == Kind::DefaultDict {
+                    children.push(object.getattr(intern!(py, "default_factory"))?);
+                }
+                for (key, value) in object.cast::<PyDict>()? {
+                    children.extend([key, value]);
+                }
+            }
+            Kind::OrderedDict => {
+                for key in object.try_iter()? {
+                    let key = key?;
+                    let value = object.get_item(&key)?;
+                    children.extend([key, value]);
+                }
+            }
+            Kind::Record | Kind::FrozenRecord => self.list_attributes(object, children)?,
+            Kind::Identity | Kind::Leaf | Kind::Proxy => {}
+        }
+        Ok(())
+    }
+
+    /// Returns an object's `__dict__`, without running any code of its class.
+    fn attributes<'py>(&self, object: &Bound<'py, PyAny>) -> PyResult<Option<Bound<'py, PyDict>>> {
+        if !self.has_dict {
+            return Ok(None);
+        }
+        // SAFETY: the object is valid, and the function returns a new reference or an error.
+        let dict = unsafe {
+            let dict = ffi::PyObject_GenericGetDict(object.as_ptr(), std::ptr::null_mut());
+            Bound::from_owned_ptr_or_err(object.py(), dict)?
+        };
+        Ok(Some(dict.cast_into()?))
+    }
+
+    fn list_attributes<'py>(
+        &self,
+        object: &Bound<'py, PyAny>,
+        children: &mut Vec<Bound<'py, PyAny>>,
+    ) -> PyResult<()> {
+        let (py, dict, mut found) = (object.py(), self.attributes(object)?, 0);
+        for (name, is_slot) in &self.fields {
+            let value = match &dict {
+                Some(dict) if !is_slot => dict.get_item(name)?.inspect(|_| found += 1),
+                // SAFETY: both objects are valid, and the function returns a new reference or an error.
+                _ => unsafe {
+                    let value = ffi::PyObject_GenericGetAttr(object.as_ptr(), name.as_ptr());
+                    Bound::from_owned_ptr_or_err(py, value).ok()
+                },
+            };
+            children.push(value.unwrap_or_else(|| missing(py)));
+        }
+        let Some(dict) = dict.filter(|dict| dict.len() > found) else { return Ok(()) };
+        for (name, value) in dict {
+            let mut known = self.fields.iter().map(|(field, _)| field).chain(&self.caches);
+            if !known.any(|known| name.is(known) || name.eq(known).unwrap_or(false)) {
+                children.extend([name, value]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a new object with these children. It runs no constructor that a user has written.
+    pub fn build<'py>(&self, py: Python<'py>, children: &[Bound<'py, PyAny>]) -> PyResult<Bound<'py, PyAny>> {
+        let class = self.built.bind(py);
+        let object = match self.kind {
+            Kind::List => return Ok(PyList::new(py, children)?.into_any()),
+            Kind::FrozenSet => return Ok(PyFrozenSet::new(py, children)?.into_any()),
+            Kind::Tuple => {
+                let (tuple, base) = (PyTuple::new(py, children)?.into_any(), py.get_type::<PyTuple>());
+                return if class.is(&base) {
+                    Ok(tuple)
+                } else {
+                    base.call_method1(intern!(py, "__new__"), (class, tuple))
+                };
+            }
+            Kind::Deque => return class.call1((PyTuple::new(py, &children[1..])?, &children[0])),
+            Kind::Record | Kind::FrozenRecord => {
+                py.get_type::<PyAny>().call_method1(intern!(py, "__new__"), (class,))?
+            }
+            Kind::Dict if class.is(py.get_type::<PyDict>()) => PyDict::new(py).into_any(),
+            _ => class.call0()?,
+        };
+        self.fill(&object, children)?;
+        Ok(object)
+    }
+
+    /// Adds children to an empty set, dict or record.
+    fn fill<'py>(&self, object: &Bound<'py, PyAny>, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
+        let py = object.py();
+        let Some(first_key) = self.first_key() else {
+            let set = object.cast::<PySet>()?;
+            return children.iter().try_for_each(|member| set.add(member));
+        };
+        let attributes = self.attributes(object)?;
+        if self.kind == Kind::DefaultDict {
+            object.setattr(intern!(py, "default_factory"), &children[0])?;
+        }
+        for ((name, is_slot), value) in self.fields.iter().zip(children) {
+            let value = Some(value).filter(|value| !value.is(missing(py)));
+            match (&attributes, value) {
+                (Some(dict), Some(value)) if !is_slot => dict.set_item(name, value)?,
+                (Some(_), None) if !is_slot => {}
+                _ => set_slot(object, name, value)?,
+            }
+        }
+        let target = attributes.as_ref().map_or(object, Bound::as_any);
+        children[first_key..].chunks_exact(2).try_for_each(|pair| target.set_item(&pair[0], &pair[1]))
+    }
+
+    /// Replaces the children of a container.
+    pub fn refill<'py>(&self, object: &Bound<'py, PyAny>, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
+        let py = object.py();
+        match self.kind {
+            Kind::List => {
+                object.cast::<PyList>()?.set_slice(0, usize::MAX, PyList::new(py, children)?.as_any())
+            }
+            Kind::Set => sorted_set::refill(object.cast()?, children),
+            Kind::Deque => {
+                object.call_method0(intern!(py, "clear"))?;
+                object.call_method1(intern!(py, "extend"), (PyTuple::new(py, &children[1..])?,)).map(drop)
+            }
+            Kind::Record => {
+                self.attributes(object)?.inspect(|dict| dict.clear());
+                self.fill(object, children)
+            }
+            _ => {
+                object.call_method0(intern!(py, "clear"))?;
+                self.fill(object, children)
+            }
+        }
+    }
+}
+
+/// Assigns an attribute of `__slots__`, also of a frozen object. `None` removes it, if it is there.
+fn set_slot(object: &Bound<PyAny>, name: &Py<PyString>, value: Option<&Bound<PyAny>>) -> PyResult<()> {
+    let pointer = value.map_or(std::ptr::null_mut(), Bound::as_ptr);
+    // SAFETY: the objects are valid, and a null value means deletion.
+    if unsafe { ffi::PyObject_GenericSetAttr(object.as_ptr(), name.as_ptr(), pointer) } == 0 {
+        return Ok(());
+    }
+    let error = PyErr::fetch(object.py());
+    if value.is_some() { Err(error) } else { Ok(()) }
+}

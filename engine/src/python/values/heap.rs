@@ -1,0 +1,250 @@
+//! Keeps track of the containers of one run of a method: which it changes, and where it leaves them.
+//!
+//! Built-in containers do not report their changes. So each is compared with a *snapshot*, the list of its
+//! children at the time when it was thawed.
+
+use std::ops::Range;
+
+use pyo3::prelude::*;
+use pyo3::{PyTraverseError, PyVisit};
+
+use super::classes::{Class, Kind};
+use super::encoder::{Encoder, Observer};
+use super::packed::{Packed, Recorder};
+use super::sharing::{Mark, Sharing, Site};
+use crate::util::hashing::FastMap;
+
+pub struct Snapshot {
+    pub object: Py<PyAny>,
+    class: &'static Class,
+    /// `None` for a container that does not come from the state.
+    pub site: Option<Site>,
+    children: Range<usize>,
+    /// The result of the last comparison.
+    pub is_changed: bool,
+}
+
+/// What a method has done to some containers.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Change {
+    #[default]
+    None,
+    /// It has only added keys to defaultdicts, which reading does.
+    Defaults,
+    Any,
+}
+
+#[derive(Default)]
+pub struct Snapshots {
+    pub all: Vec<Snapshot>,
+    children: Vec<Py<PyAny>>,
+}
+
+impl Snapshots {
+    /// Takes the snapshot of a container. Here and below, `stack` is a buffer that ends as it began.
+    pub fn add<'py>(
+        &mut self,
+        object: &Bound<'py, PyAny>,
+        class: &'static Class,
+        site: Option<Site>,
+        stack: &mut Vec<Bound<'py, PyAny>>,
+    ) -> PyResult<()> {
+        let (first, start) = (stack.len(), self.children.len());
+        class.list_children(object, stack)?;
+        self.children.extend(stack.drain(first..).map(Bound::unbind));
+        let (object, children) = (object.clone().unbind(), start..self.children.len());
+        self.all.push(Snapshot { object, class, site, children, is_changed: false });
+        Ok(())
+    }
+
+    /// Compares each container with its snapshot, and reports the sites of those that differ.
+    pub fn compare<'py>(
+        &mut self,
+        py: Python<'py>,
+        sharing: &mut Sharing,
+        stack: &mut Vec<Bound<'py, PyAny>>,
+    ) -> PyResult<Change> {
+        let (first, mut change) = (stack.len(), Change::None);
+        for snapshot in &mut self.all {
+            snapshot.class.list_children(snapshot.object.bind(py), stack)?;
+            let (now, before) = (&stack[first..], &self.children[snapshot.children.clone()]);
+            let is_extended =
+                now.len() >= before.len() && now.iter().zip(before).all(|(now, before)| now.is(before));
+            snapshot.is_changed = !is_extended || now.len() > before.len();
+            if snapshot.is_changed {
+                let has_defaults = is_extended && snapshot.class.kind == Kind::DefaultDict;
+                change = change.max(if has_defaults { Change::Defaults } else { Change::Any });
+                snapshot.site.inspect(|&site| sharing.note_changed(site));
+            }
+            stack.truncate(first);
+        }
+        Ok(change)
+    }
+
+    /// Undoes the changes that `compare` has found.
+    pub fn restore<'py>(&mut self, py: Python<'py>, stack: &mut Vec<Bound<'py, PyAny>>) -> PyResult<()> {
+        let first = stack.len();
+        for snapshot in self.all.iter_mut().filter(|snapshot| snapshot.is_changed) {
+            let (object, children) =
+                (snapshot.object.bind(py), &mut self.children[snapshot.children.clone()]);
+            stack.extend(children.iter().map(|child| child.bind(py).clone()));
+            snapshot.class.refill(object, &stack[first..])?;
+            stack.truncate(first);
+            if snapshot.class.kind == Kind::Set {
+                // Its members may be in another order now.
+                snapshot.class.list_children(object, stack)?;
+                children.iter_mut().zip(stack.drain(first..)).for_each(|(old, new)| *old = new.unbind());
+            }
+            snapshot.is_changed = false;
+        }
+        Ok(())
+    }
+
+    pub fn clear(&mut self) {
+        self.all.clear();
+        self.children.clear();
+    }
+
+    pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
+        let objects = self.all.iter().map(|snapshot| &snapshot.object);
+        objects.chain(&self.children).try_for_each(|object| visit.call(object))
+    }
+}
+
+#[derive(Default)]
+struct Holding {
+    before: Option<Site>,
+    after: Option<Site>,
+    /// A container that is not from the state is kept alive, so that no other gets its address.
+    _object: Option<Py<PyAny>>,
+}
+
+/// The site of each container before and after a run, by its address.
+#[derive(Default)]
+pub struct Holders {
+    holdings: FastMap<usize, Holding>,
+    /// The number of the run in `Globals`, once it is needed.
+    run: Option<u64>,
+}
+
+impl Holders {
+    /// Notes where a container came from. The caller keeps it alive.
+    pub fn note_origin(&mut self, object: &Py<PyAny>, site: Option<Site>) {
+        self.holdings.entry(object.as_ptr() as usize).or_default().before = site;
+    }
+
+    /// Notes that the next state has a container at this site, which gets `mark` if that is a global.
+    pub fn note_held(&mut self, object: &Bound<PyAny>, site: Site, mark: Mark, sharing: &mut Sharing) {
+        let new = || Holding { _object: Some(object.clone().unbind()), ..Holding::default() };
+        let holding = self.holdings.entry(object.as_ptr() as usize).or_insert_with(new);
+        if let Some(before) = holding.before {
+            sharing.note_move(before, site);
+        } else if let Some(globals) = &mut sharing.globals {
+            let run = *self.run.get_or_insert_with(|| globals.begin_run());
+            // A constant of the model is read-only, so storing it means storing a copy.
+            if globals.note_stored(object, run) && Class::of(object).is_ok_and(|class| !class.is_constant) {
+                sharing.note_mark(site, mark);
+            }
+        }
+        if let Some(other) = holding.after.replace(site) {
+            sharing.note_shared(other, site);
+        }
+    }
+
+    /// Forgets the containers, but not the run.
+    pub fn clear(&mut self) {
+        self.holdings.clear();
+    }
+
+    pub fn begin_run(&mut self) {
+        self.run = None;
+    }
+}
+
+/// Thaws and freezes the values of one tracked run.
+#[pyclass(module = "dscheck._engine")]
+pub struct Heap {
+    sharing: Py<Sharing>,
+    merge: Option<Py<PyAny>>,
+    snapshots: Snapshots,
+    /// The number of snapshots whose origins `holders` has.
+    noted: usize,
+    proxies: Vec<Py<PyAny>>,
+    holders: Holders,
+}
+
+impl Heap {
+    fn note_origins(&mut self) {
+        for snapshot in &self.snapshots.all[self.noted..] {
+            self.holders.note_origin(&snapshot.object, snapshot.site);
+        }
+        self.noted = self.snapshots.all.len();
+    }
+}
+
+#[pymethods]
+impl Heap {
+    /// `merge` is as in `Recorder`.
+    #[new]
+    #[pyo3(signature = (sharing, merge = None, /))]
+    fn new(sharing: Py<Sharing>, merge: Option<Py<PyAny>>) -> Heap {
+        let (snapshots, proxies, holders) = Default::default();
+        Heap { sharing, merge, snapshots, noted: 0, proxies, holders }
+    }
+
+    /// Returns a new copy of a value that the state has at this site.
+    #[pyo3(signature = (packed, site, /))]
+    fn thaw<'py>(&mut self, packed: &Bound<'py, Packed>, site: Site) -> PyResult<Bound<'py, PyAny>> {
+        let py = packed.py();
+        let (sharing, merge) =
+            (&mut *self.sharing.try_borrow_mut(py)?, self.merge.as_ref().map(|merge| merge.bind(py)));
+        packed
+            .get()
+            .thaw_at(py, Some((&mut Recorder { sharing, snapshots: &mut self.snapshots, merge }, site)))
+    }
+
+    /// Notes that a container or proxy, which the caller has created, stands for the one at this site.
+    #[pyo3(signature = (object, site, /))]
+    fn adopt(&mut self, object: Bound<PyAny>, site: Site) -> PyResult<()> {
+        let class = Class::of(&object)?;
+        if class.is_mutable() {
+            return self.snapshots.add(&object, class, Some(site), &mut Vec::new());
+        }
+        self.holders.note_origin(object.as_unbound(), Some(site));
+        self.proxies.push(object.unbind());
+        Ok(())
+    }
+
+    /// Reports the containers that were changed. Returns 0 if there are none, 1 if defaultdicts have only
+    /// gained keys, and otherwise 2.
+    fn compare(&mut self, py: Python<'_>) -> PyResult<u8> {
+        Ok(self.snapshots.compare(py, &mut *self.sharing.try_borrow_mut(py)?, &mut Vec::new())? as u8)
+    }
+
+    /// Notes that the next state has a container or proxy at this site, but not what is in it.
+    #[pyo3(signature = (object, site, /))]
+    fn hold(&mut self, object: &Bound<PyAny>, site: Site) -> PyResult<()> {
+        self.note_origins();
+        self.holders.note_held(
+            object,
+            site,
+            Mark::AssignedGlobal,
+            &mut *self.sharing.try_borrow_mut(object.py())?,
+        );
+        Ok(())
+    }
+
+    /// Returns the value that the next state has for an object at this site. The caller must have read the
+    /// content of all proxies in it, since that may thaw values.
+    #[pyo3(signature = (object, site, /))]
+    fn freeze<'py>(&mut self, object: &Bound<'py, PyAny>, site: Site) -> PyResult<Bound<'py, PyAny>> {
+        self.note_origins();
+        let sharing = &mut *self.sharing.try_borrow_mut(object.py())?;
+        Encoder::default().freeze(object, Some((&mut Observer { sharing, holders: &mut self.holders }, site)))
+    }
+
+    fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
+        self.proxies.iter().chain(&self.merge).try_for_each(|object| visit.call(object))?;
+        self.snapshots.traverse(&visit)
+    }
+}

@@ -1,0 +1,42 @@
+//! The codec between a model's Python objects and the immutable values of its states.
+//!
+//! An immutable object is stored as it is. Any other is *packed*, and *thawed* again for each method that
+//! reads it:
+//!
+//! ```text
+//! freeze((1, "a"))      the same tuple
+//! freeze({"a": [1]})    a `Packed`; its `thaw()` is a new dict with a new list
+//! ```
+//!
+//! A *container* is a mutable object: a list, set, dict, deque or record. A `Packed` is a tree, so it does
+//! not show that two places held one container. `sharing` finds out whether that can matter.
+//!
+//! * `classes` reads and builds the objects of each class.
+//! * `encoder` freezes an object, and `packed` thaws it.
+//! * `heap` keeps track of the containers of one run of a method, for `sharing`.
+//! * `sorted_set` is the class of thawed sets, which iterate in the same order in every process.
+
+pub mod classes;
+pub mod encoder;
+mod globals;
+pub mod heap;
+pub mod packed;
+pub mod sharing;
+pub mod sorted_set;
+
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+
+pyo3::create_exception!(_engine, InvalidValue, PyValueError, "A state cannot hold this object.");
+
+pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<packed::Packed>()?;
+    module.add_class::<heap::Heap>()?;
+    module.add_class::<sharing::Sharing>()?;
+    module.add("SortedSetBase", sorted_set::create(module.py())?)?;
+    module.add("InvalidValue", module.py().get_type::<InvalidValue>())?;
+    module.add_function(wrap_pyfunction!(classes::configure_codec, module)?)?;
+    module.add_function(wrap_pyfunction!(encoder::freeze, module)?)?;
+    module.add_function(wrap_pyfunction!(encoder::encode_key, module)?)?;
+    module.add_function(wrap_pyfunction!(encoder::list_containers, module)?)
+}

@@ -1,0 +1,98 @@
+"""How much of Python's data a model's states record, beyond the values of its variables.
+
+Python programs can observe two things that `==` ignores: the order of a dict's keys, and whether two
+containers are one object. Most models depend on neither, and recording them would multiply their states. So a
+search starts without them, and watches for a dependence. If it finds one, it raises `NeedsPrecision`, and the
+caller starts again with the same model at a higher precision:
+
+    the search finds                                       the new precision has
+    a method whose result changes with the order of keys   that variable in `ordered`      (key_order.py)
+    a change to a container that may be shared             `keeps_sharing`                 (real_objects.py)
+    a function such as `heapq.heappush` on a variable      `has_real_objects`              (real_objects.py)
+
+The precision only grows, so there are few such restarts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from dscheck.common.errors import ModelError
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.model import Model
+
+T = TypeVar("T")
+
+
+class Precision(NamedTuple):
+    ordered: frozenset[str] = frozenset()
+    """The variables, as `Class.name`, and the message classes whose dicts keep their order of insertion."""
+    has_real_objects: bool = False
+    """Whether tracked runs get built-in containers too, instead of proxies."""
+    keeps_sharing: bool = False
+    """Whether states record which containers are one object."""
+    keeps_all_orders: bool = False
+    """Whether all dicts keep their order. A table's keys do so only if it is in `ordered`, since most tables
+    never change their order; assigning one another order then raises `NeedsPrecision`."""
+
+    def keeps_order(self, label: str) -> bool:
+        return self.keeps_all_orders or label in self.ordered
+
+    def join(self, other: Precision) -> Precision:
+        """Return the least precision that includes both. Sharing needs all else."""
+        keeps_sharing = self.keeps_sharing or other.keeps_sharing
+        return Precision(
+            self.ordered | other.ordered,
+            self.has_real_objects or other.has_real_objects or keeps_sharing,
+            keeps_sharing,
+            self.keeps_all_orders or other.keeps_all_orders or keeps_sharing,
+        )
+
+
+class NeedsPrecision(ModelError):  # noqa: N818 - the model is not wrong
+    """The states lack something that the model depends on. The message is for callers that cannot restart."""
+
+    def __init__(self, message: str, precision: Precision | None = None) -> None:
+        super().__init__(message)
+        self.precision = precision or Precision()
+
+
+requested: ContextVar[Precision] = ContextVar("the precision of new models", default=Precision())  # noqa: B039
+
+
+@contextmanager
+def requesting(precision: Precision) -> Iterator[None]:
+    """Give the models that the block instantiates this precision."""
+    token = requested.set(precision)
+    try:
+        yield
+    finally:
+        requested.reset(token)
+
+
+def raise_precision(current: Precision, error: NeedsPrecision) -> Precision:
+    """Return the precision that an error calls for. Raise the error if that is the current one."""
+    if (precision := current.join(error.precision)) == current:
+        raise error
+    return precision
+
+
+def with_precision(model: Model, precision: Precision) -> Model:
+    """Return an instance of the same model, with the same parameters, that has at least this precision."""
+    if (precision := precision.join(model.layout.precision)) == model.layout.precision:
+        return model
+    with requesting(precision):
+        return type(model)(**model.params)
+
+
+def call_precisely(function: Callable[[Model], T], model: Model) -> T:
+    """Call a function with the model, and again with a more precise instance whenever it needs one."""
+    while True:
+        try:
+            return function(model)
+        except NeedsPrecision as error:
+            model = with_precision(model, raise_precision(model.layout.precision, error))

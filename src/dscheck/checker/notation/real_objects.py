@@ -1,0 +1,129 @@
+"""Tracked runs on built-in containers instead of proxies, and the sharing between variables.
+
+A proxy lets a run read only a part of a container, but some functions reject it, as `heapq.heappush` does.
+With `Precision.has_real_objects`, a run loads each variable that it uses as a whole, into built-in objects.
+
+With `Precision.keeps_sharing`, the state has one more place, which holds None or `Links`: a second copy of
+the variables that share containers, packed together so that the sharing survives. A run takes these variables
+from there. After `self.queue.append(job)` and `self.index[1] = job`:
+
+    queue     [{'id': 1}]
+    index     {1: {'id': 1}}
+    sharing   index[1] is queue[0]
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from dscheck._engine import Packed, list_containers
+from dscheck.checker.notation.codec import Proxy, SortedSet, pack_whole
+from dscheck.checker.notation.held_objects import CHANGED, Target, Write
+from dscheck.checker.notation.introspection import inspect_type
+from dscheck.checker.notation.run import Place, Run
+from dscheck.checker.notation.values import format_value, in_order
+
+if TYPE_CHECKING:
+    from dscheck.checker.notation.layout import Layout
+
+
+@dataclass(frozen=True, repr=False)
+class Links:
+    """The variables that share containers."""
+
+    variables: tuple[tuple[Any, str], ...]
+    """The node, or None for the model, and the name of each."""
+    objects: Packed
+    """A tuple with the object of each."""
+
+    def __repr__(self) -> str:
+        paths: dict[int, list[str]] = {}
+        objects = self.objects.thaw()
+        for (node, name), held in zip(self.variables, objects, strict=True):
+            _collect_paths(held, name if node is None else f"{node}.{name}", paths)
+        return ", ".join(" is ".join(same) for same in paths.values() if len(same) > 1)
+
+
+def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
+    """Note the path to each container in an object, but not to those inside one that was met before."""
+    if not (containers := list_containers(value)):
+        return
+    if containers[-1] is value:
+        paths.setdefault(id(value), []).append(path)
+        if len(paths[id(value)]) > 1:
+            return
+    for step, child in _list_children(value):
+        _collect_paths(child, path + step, paths)
+
+
+def _list_children(value: Any) -> Iterator[tuple[str, Any]]:
+    if isinstance(value, dict):
+        return ((f"[{format_value(name)}]", child) for name, child in value.items())
+    if isinstance(value, list | tuple | deque):
+        return ((f"[{index}]", child) for index, child in enumerate(value))
+    cls: Any = type(value)
+    return ((f".{name}", child) for name, child in inspect_type(cls).attributes(value))
+
+
+def load(run: Run, target: Target, proxy: Any) -> Any:
+    """Return a new built-in container with the content of a variable's proxy."""
+    container = proxy.to_builtin().copy()
+    if isinstance(container, set):
+        container = SortedSet(members := tuple(iter(proxy)))
+        container._order = proxy._collection.universe or members
+    elif proxy.is_table:
+        for name, entry in container.items():
+            if isinstance(entry, Proxy):
+                container[name] = load(run, target._replace(key=name), entry)
+    layout = target.owner.layout
+    run.adopt(container, target)
+    if run.bindings.merge is not None and layout.sharing.may_be_shared(layout.find_site(target)):
+        return run.bindings.merge(container)
+    return container
+
+
+def assign(run: Run, target: Target, held: Any) -> None:
+    """Bind a variable to the built-in container behind `held`, a result of the variable's `coerce`."""
+    run.bindings.borrow(held)
+    run.bindings.real[target] = held.builtin.container
+    run.bindings.changes[target.owner.layout] = CHANGED
+
+
+def load_links(run: Run, layout: Layout) -> None:
+    """Bind the variables that share containers, before a run first uses any variable of this model."""
+    bindings, place = run.bindings, layout.links
+    if place is None or layout in bindings.commit_links:
+        return
+    links = run.read(place)
+    bindings.commit_links[layout] = partial(_prepare_links, run, layout, place)
+    if links is None:
+        return
+    owners = [(layout.model if node is None else node, name) for node, name in links.variables]
+    targets = tuple(Target(owner, getattr(type(owner), name)) for owner, name in owners)
+    objects = bindings.open_heap(layout).thaw(links.objects, layout.find_tuple_site(targets))
+    for (owner, name), target, held in zip(owners, targets, objects, strict=True):
+        if getattr(type(owner), name).holds_value:
+            bindings.values[layout.place(owner, name)] = held
+        else:
+            bindings.real[target] = held
+
+
+def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
+    """Find the variables that share containers, and return a function that writes them as the links."""
+    held: dict[tuple[Any, str], Any] = {}
+    # An entry of a table is in `values` too, and the whole table in `real` replaces it.
+    for variable, value in (run.bindings.values | run.bindings.real).items():
+        if variable.owner.layout is layout:
+            held[None if variable.owner is layout.model else variable.owner, variable.name] = value
+    containers = {variable: list_containers(value) for variable, value in held.items()}
+    counts = Counter(id(container) for listed in containers.values() for container in listed)
+    shared = in_order(
+        {variable for variable in held if any(counts[id(part)] > 1 for part in containers[variable])}
+    )
+    links = Links(tuple(shared), pack_whole(tuple(map(held.__getitem__, shared)))) if shared else None
+    is_same = links == run.read(place)
+    return lambda: None if is_same else run.write(place, links)
