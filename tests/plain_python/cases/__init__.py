@@ -1,0 +1,1 @@
+"""Small models in ordinary Python, for test_cases.py."""

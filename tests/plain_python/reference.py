@@ -1,0 +1,263 @@
+"""A breadth-first search of a model's source text on real Python objects. It uses nothing of dscheck.
+
+Each step runs on a `deepcopy` of the whole state, which keeps the order of dicts and the sharing of objects.
+Two states are the same only if Python cannot distinguish them. These are three states:
+
+    a = {"x": 0, "y": 0}; b = {"x": 0, "y": 0}
+    a = {"y": 0, "x": 0}; b = {"x": 0, "y": 0}
+    a = b = {"x": 0, "y": 0}
+
+They have the same *contents*: what is left of a state without order and sharing.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict, deque
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, field, is_dataclass
+from functools import partial
+from itertools import product
+from typing import Any, Literal, get_args, get_origin
+
+from plain_python import notation
+from plain_python.notation import NETWORK, Choice, Disabled, Message, Model, Node, Run, State, list_variables
+
+SCALARS = (int, str, bool, type(None))
+
+
+def identify(value: Any, numbers: dict[int, int] | None = None) -> Hashable:
+    """Return the contents of a value, or its exact identity if given a dict to number its objects in."""
+    cls = type(value)
+    if cls in SCALARS or isinstance(value, Node):
+        return cls, value
+    is_frozen = isinstance(value, tuple | frozenset) or (
+        is_dataclass(cls) and cls.__dataclass_params__.frozen
+    )
+    if numbers is not None and not is_frozen:
+        if id(value) in numbers:
+            return numbers[id(value)]
+        numbers[id(value)] = len(numbers)
+    if isinstance(value, set | frozenset):
+        return cls, frozenset(identify(item) for item in value)
+    if isinstance(value, dict):
+        entries = [(identify(key), identify(item, numbers)) for key, item in value.items()]
+        is_ordered = numbers is not None or cls is OrderedDict
+        return cls, getattr(value, "default_factory", None), (tuple if is_ordered else frozenset)(entries)
+    if isinstance(value, list | tuple | deque):
+        return cls, getattr(value, "maxlen", None), tuple(identify(item, numbers) for item in value)
+    return cls, tuple((name, identify(item, numbers)) for name, item in sorted(vars(value).items()))
+
+
+def identify_state(state: State, *, is_exact: bool) -> Hashable:
+    numbers = {} if is_exact else None
+    variables = tuple(identify(value, numbers) for name, value in state.items() if name != NETWORK)
+    return variables, frozenset(identify(message, {} if is_exact else None) for message in state[NETWORK])
+
+
+@dataclass
+class Step:
+    name: str
+    arguments: tuple[Any, ...]
+    message: Message | None
+    choices: list[Choice]
+    state: State
+    """The state after the step."""
+    error: Exception | None
+
+
+@dataclass
+class Outcome:
+    verdict: Literal["holds", "violated", "exception"] = "holds"
+    length: int | None = None
+    """The steps of a shortest counterexample, without a step that raises. An unreached goal has none."""
+    states: list[State] = field(default_factory=list)
+    """In breadth-first order. After a counterexample, only those that were found until then."""
+    transitions: list[tuple[State, State]] = field(default_factory=list)
+
+    def collect_contents(self) -> set[Hashable]:
+        return {identify_state(state, is_exact=False) for state in self.states}
+
+    def count_contents(self) -> int:
+        return len(self.collect_contents())
+
+
+class TooManyStatesError(Exception):
+    pass
+
+
+class Reference:
+    """The steps and properties of the one model in a source text."""
+
+    def __init__(self, source: str, **params: Any) -> None:
+        self.names: dict[str, Any] = {"__name__": "reference_model"}
+        source = source.replace("from dscheck import", f"from {notation.__name__} import")
+        exec(compile(source, "<model>", "exec", dont_inherit=True), self.names)
+        (cls,) = (cls for cls in self.names.values() if Model in getattr(cls, "__bases__", ()))
+        self.model = cls(**params)
+        self.initial_states = []
+        for run, error in run_all_choices(self._set_up, {NETWORK: []}):
+            if error:
+                raise error
+            self.initial_states.append(run.state)
+        self.names |= {node.name: node for node in self.model.all(Node)}
+        roles = ("action", "always", "every_step", "sometimes")
+        self.calls = {role: list(self._list_calls(role)) for role in roles}
+
+    def _set_up(self) -> None:
+        for variable in list_variables(self.model):
+            variable.reset(self.model)
+        self.model.setup()
+
+    def _list_methods(self, role: str) -> list[Any]:
+        return [method for method in vars(type(self.model)).values() if getattr(method, "role", "") == role]
+
+    def _list_calls(self, role: str) -> Iterator[partial]:
+        for method in self._list_methods(role):
+            types = [annotation for name, annotation in method.__annotations__.items() if name != "return"]
+            for arguments in product(*map(self._list_values, types)):
+                yield partial(getattr(self.model, method.__name__), *arguments)
+
+    def _list_values(self, annotation: Any) -> Sequence[Any]:
+        if isinstance(annotation, range):
+            return annotation
+        if get_origin(annotation) is Literal:
+            return get_args(annotation)
+        return (False, True) if annotation is bool else self.model.all(annotation)
+
+    def list_steps(self, state: State) -> Iterator[Step]:
+        def take(
+            name: str, arguments: tuple, call: Callable, message: Message | None = None
+        ) -> Iterator[Step]:
+            for run, error in run_all_choices(call, state):
+                yield Step(name, arguments, message, run.choices, run.state, error)
+
+        for call in self.calls["action"]:
+            yield from take(call.func.__name__, call.args, call)
+        for position, message in enumerate(state[NETWORK]):
+            for handler in self._list_methods("receive"):
+                if type(message) in handler.__annotations__.values():
+                    call = partial(self._deliver, handler, position)
+                    yield from take(handler.__name__, (message.dst,), call, message)
+        for budget in list_variables(self.model):
+            if budget.is_crash_budget and state[budget.name]:
+                for node in self.model.all(Node):
+                    yield from take("crash", (node,), partial(self._crash, node, budget.name))
+
+    def _deliver(self, handler: Callable, position: int) -> None:
+        message = notation.running[-1].state[NETWORK].pop(position)
+        handler(self.model, message.dst, message)
+
+    def _crash(self, node: Node, budget: str) -> None:
+        notation.running[-1].state[budget] -= 1
+        for variable in list_variables(node):
+            if variable.is_volatile:
+                variable.reset(node)
+
+    def evaluate(self, call: Callable[[], Any], state: State, previous: State | None = None) -> Any:
+        """Evaluate a property. It must change nothing, so it must not read a missing key of a defaultdict."""
+        notation.running.append(Run(state, previous=previous))
+        try:
+            return call()
+        finally:
+            notation.running.pop()
+
+    def violates(self, role: str, state: State, previous: State | None = None) -> bool:
+        return not all(self.evaluate(call, state, previous) for call in self.calls[role])
+
+    def search(self, max_states: int = 100_000) -> Outcome:
+        outcome = Outcome()
+        seen: set[Hashable] = set()
+        level, depth = self.initial_states, 0
+        while level:
+            new = []
+            for state in level:
+                if (key := identify_state(state, is_exact=True)) not in seen:
+                    seen.add(key)
+                    new.append(state)
+            outcome.states += new
+            if len(seen) > max_states:
+                raise TooManyStatesError
+            if any(self.violates("always", state) for state in new):
+                outcome.verdict, outcome.length = "violated", depth
+                return outcome
+            steps = [(state, step) for state in new for step in self.list_steps(state)]
+            if any(step.error for _, step in steps):
+                outcome.verdict, outcome.length = "exception", depth
+                return outcome
+            outcome.transitions += [(state, step.state) for state, step in steps]
+            if any(self.violates("every_step", step.state, state) for state, step in steps):
+                outcome.verdict, outcome.length = "violated", depth + 1
+                return outcome
+            level, depth = [step.state for _, step in steps], depth + 1
+        for goal in self.calls["sometimes"]:
+            if not any(self.evaluate(goal, state) for state in outcome.states):
+                outcome.verdict = "violated"
+        return outcome
+
+    def check_trace(self, trace: dict[str, Any], kind: str) -> str | None:
+        """Return why the JSON of a trace is no run that ends in a finding of this kind, or None if it is."""
+        runs = [(None, state) for state in self.initial_states if has_scalars(state, trace["start"])]
+        for number, shown in enumerate(trace["steps"], 1):
+            states = {identify_state(state, is_exact=True): state for _, state in runs}.values()
+            steps = [(state, step) for state in states for step in self.list_steps(state)]
+            runs = [(state, step.state) for state, step in steps if self._is_shown(step, shown)]
+            if not runs:
+                return f"Python cannot take step {number}, {shown['label']}, with choices {shown['chosen']}"
+        if kind == "fault":
+            is_real = any(step.error for _, state in runs for step in self.list_steps(state))
+        else:
+            is_real = any(self.violates(kind, state, previous) for previous, state in runs)
+        return None if is_real else f"in Python, the run does not end in a finding of the kind {kind}"
+
+    def _is_shown(self, step: Step, shown: dict[str, Any]) -> bool:
+        label = f"{step.name}({', '.join(map(repr, step.arguments))})"
+        if step.error or (shown["label"] != step.name and not shown["label"].startswith(label)):
+            return False
+        if step.message and step.message.src.name != shown["message"][1]:
+            return False
+        return (
+            len(step.choices) == len(shown["chosen"])
+            and all(map(self._is_chosen, step.choices, shown["chosen"], shown["picks"]))
+            and has_scalars(step.state, {name: after for name, _, after in shown["changes"]})
+        )
+
+    def _is_chosen(self, choice: Choice, text: str, position: int) -> bool:
+        """Compare the value, or the position if the text is abbreviated, ambiguous or no expression."""
+        if "..." in text or "{}" in text or "deque(" in repr(choice.value):
+            return choice.position == position
+        try:
+            return bool(eval(text, self.names) == choice.value)
+        except (SyntaxError, NameError, TypeError):
+            return choice.position == position
+
+
+def has_scalars(state: State, texts: dict[str, str]) -> bool:
+    """Return whether those of the variables that hold a number, a Boolean or None have these texts."""
+    return all(
+        repr(state[name]) == text
+        for name, text in texts.items()
+        if name in state and isinstance(state[name], int | None)
+    )
+
+
+def run_all_choices(call: Callable[[], Any], state: State) -> Iterator[tuple[Run, Exception | None]]:
+    """Run a method on a copy of the state for each combination of choices, and yield the enabled runs."""
+    scripts: list[tuple[int, ...]] = [()]
+    while scripts:
+        run = Run(deepcopy(state), scripts.pop())
+        is_enabled, error = True, None
+        notation.running.append(run)
+        try:
+            call()
+        except Disabled:
+            is_enabled = False
+        except Exception as raised:
+            error = raised
+        finally:
+            notation.running.pop()
+        taken = tuple(choice.position for choice in run.choices)
+        for index in range(len(run.script), len(taken)):
+            scripts += [(*taken[:index], other) for other in range(1, run.choices[index].count)]
+        if is_enabled:
+            yield run, error

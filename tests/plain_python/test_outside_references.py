@@ -1,0 +1,240 @@
+"""Containers that something outside the variables refers to, and functions that can tell a proxy from one."""
+
+from __future__ import annotations
+
+import pickle
+from collections import Counter
+from dataclasses import asdict, dataclass
+from functools import cached_property
+
+import pytest
+
+from dscheck import (
+    Message,
+    Model,
+    ModelError,
+    Node,
+    Verdict,
+    action,
+    always,
+    explore,
+    follow,
+    receive,
+    require,
+    var,
+)
+
+TEMPLATE = {"peers": []}
+EMPTY = []
+
+both_kinds_of_runs = pytest.mark.parametrize("direct", ["off", "on"])
+
+
+def new_job(tags=[]):  # noqa: B006 - the mistake under test
+    return {"tags": tags}
+
+
+class Tags(Model):
+    jobs: list[dict] = var([])
+
+    @action
+    def submit(self) -> None:
+        require(len(self.jobs) < 2)
+        self.jobs.append(new_job())
+
+    @always
+    def is_short(self) -> bool:
+        return len(self.jobs) <= 2
+
+
+class ChangedTags(Tags):
+    @action
+    def tag(self) -> None:
+        require(self.jobs and not self.jobs[0]["tags"])
+        self.jobs[0]["tags"].append(1)
+
+
+class Peers(Model):
+    config: dict = var({})
+
+    @action
+    def reset(self) -> None:
+        self.config = TEMPLATE.copy()
+
+    @action
+    def join(self) -> None:
+        require(self.config and not self.config["peers"])
+        self.config["peers"].append("a")
+
+
+@both_kinds_of_runs
+@pytest.mark.parametrize(
+    ("model", "site"), [(ChangedTags, r"jobs\[\*\]\['tags'\]"), (Peers, r"config\['peers'\]")]
+)
+def test_a_stored_global_must_not_be_changed(model, site, direct):
+    with pytest.raises(ModelError, match=rf"stores a global or a default argument in \w+\.{site}"):
+        explore(model(), direct=direct)
+    assert (new_job(), TEMPLATE) == ({"tags": []}, {"peers": []})
+
+
+def test_a_stored_global_may_be_read():
+    result = explore(Tags())
+    assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 3, ())
+
+
+def test_a_variable_gets_a_copy_of_a_global_and_says_so():
+    class Log(Model):
+        log: list[int] = var([])
+
+        @action
+        def clear(self) -> None:
+            self.log = EMPTY
+
+        @action
+        def append(self) -> None:
+            require(not self.log)
+            self.log.append(1)
+
+    (assumption,) = explore(Log()).account.assumptions
+    assert assumption.startswith("Log.log gets a copy of the global")
+
+
+@dataclass(frozen=True)
+class Cart:
+    prices: list[int]
+
+    @cached_property
+    def total(self) -> int:
+        return sum(self.prices)
+
+
+def test_a_cached_property_must_not_become_outdated():
+    class Shop(Model):
+        cart: Cart = var(Cart([1]))
+        paid: int = var(0)
+
+        @action
+        def pay(self) -> None:
+            self.paid = self.cart.total
+
+        @always
+        def is_cheap(self) -> bool:
+            return self.cart.total == 1
+
+    class ChangedShop(Shop):
+        @action
+        def add(self) -> None:
+            self.cart.prices.append(0)
+
+    assert explore(Shop()).verdict is Verdict.HOLDS
+    with pytest.raises(ModelError, match=r"ChangedShop.cart has a cached_property, and \S+prices is changed"):
+        explore(ChangedShop(), depth=2)
+
+
+def test_a_mutable_record_must_not_have_a_cached_property():
+    @dataclass
+    class Basket:
+        price: int
+
+        @cached_property
+        def double(self) -> int:
+            return 2 * self.price
+
+    with pytest.raises(ModelError, match="Basket is mutable and has a cached_property"):
+        var(Basket(1))
+
+
+class Rows(Message):
+    rows: list[list[int]]
+
+
+class Replica(Node):
+    rows: list[list[int]] = var([])
+
+
+@both_kinds_of_runs
+def test_a_message_keeps_the_sharing_within_it(direct):
+    class Transfer(Model):
+        is_sent: bool = var(False)
+
+        def setup(self) -> None:
+            self.make(Replica, 1, "r")
+
+        @action
+        def send(self, replica: Replica, is_shared: bool) -> None:
+            require(not self.is_sent)
+            self.is_sent = True
+            replica.send(replica, Rows(rows=[[]] * 2 if is_shared else [[], []]))
+
+        @receive
+        def store(self, replica: Replica, message: Rows) -> None:
+            message.rows[0].append(1)
+            replica.rows = message.rows
+
+        @always
+        def second_is_empty(self, replica: Replica) -> bool:
+            return not (replica.rows and replica.rows[1])
+
+    assert explore(Transfer(), direct=direct).trace.steps[0].label == "send(r1, True)"
+
+
+@dataclass
+class Snapshot:
+    content: object
+
+
+TESTS = {
+    "asdict of a list": lambda m: asdict(Snapshot(m.log)) == {"content": [1]},
+    "asdict of a dict": lambda m: list(asdict(Snapshot(m.index))["content"]) == ["z", "a"],
+    "pickle": lambda m: pickle.loads(pickle.dumps(m.log)) == [1],
+    "frozenset": lambda m: isinstance(frozenset() | m.seen, frozenset),
+}
+
+
+@both_kinds_of_runs
+@pytest.mark.parametrize("name", TESTS)
+def test_library_functions_get_what_they_get_in_python(name, direct):
+    test = TESTS[name]
+
+    class Store(Model):
+        log: list[int] = var([])
+        index: dict[str, int] = var({})
+        seen: set[int] = var({1})
+
+        @action
+        def fill(self) -> None:
+            self.log, self.index = [1], {"z": 0, "a": 0}
+
+        @always
+        def is_as_in_python(self) -> bool:
+            return not self.log or test(self)
+
+    assert explore(Store(), direct=direct).verdict is Verdict.HOLDS
+
+
+def test_the_type_of_a_list_variable_is_list():
+    class Typed(Model):
+        log: list[int] = var([])
+
+        @action
+        def fill(self) -> None:
+            self.log = [1]
+
+        @always
+        def is_list(self) -> bool:
+            return type(self.log) is list and len(self.log) < 2
+
+    assert explore(Typed()).verdict is Verdict.HOLDS
+
+
+def test_a_logged_argument_may_be_a_counter():
+    class Stock(Model):
+        most: str = var("")
+
+        @action
+        def count(self, items: Counter[str]) -> None:
+            ((self.most, _),) = items.most_common(1)
+
+    record = {"action": "count", "items": {"tea": 1, "jam": 2}}
+    verdicts = [follow(Stock(), [record | {"most": most}]).verdict for most in ("jam", "tea")]
+    assert verdicts == [Verdict.HOLDS, Verdict.VIOLATED]
