@@ -126,7 +126,9 @@ def generate(seed: int) -> Program:
                 continue
             check = draft.write_property(reference, outcome, imitated)
         with_property = f"{source}\n{indent(check, '    ')}\n"
-        return Program(with_property, source, frozenset(features), draft.usage.depends_only_on_contents)
+        # The two fields of a message are one object, and only a simple handler copies them.
+        is_plain = draft.usage.depends_only_on_contents and ("simple" in features or not draft.handler)
+        return Program(with_property, source, frozenset(features), is_plain)
 
 
 def search_if_small(reference: Reference) -> Outcome | None:

@@ -98,8 +98,8 @@ class Node:
         return [node for node in self.model.all(type(self)) if node is not self]
 
     def send(self, to: Node, message: Message) -> None:
-        """Copy each field separately. Equal messages are not merged, so a model must not send any."""
-        fields = {name: deepcopy(value) for name, value in vars(message).items()}
+        """Copy the message. Equal messages are not merged, so a model must not send any."""
+        fields = deepcopy(vars(message))
         running[-1].state[NETWORK].append(type(message)(**fields | {"src": self, "dst": to}))
 
     def broadcast(self, message: Message) -> None:

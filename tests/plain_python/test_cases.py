@@ -10,6 +10,7 @@ from dscheck import ModelError, Verdict, explore, follow, mutate
 from plain_python.cases.declared_order import Tiers
 from plain_python.cases.ever_deeper import Deep
 from plain_python.cases.fifo import Fifo
+from plain_python.cases.is_on_a_variable import Lanes
 from plain_python.cases.leases import Leases
 from plain_python.cases.locks import Locks
 from plain_python.cases.tasks import Tasks
@@ -102,3 +103,9 @@ def test_mutants_are_compared_with_the_order_that_the_original_needs():
     contrasts = [mutant.contrast for mutant in mutate(Tiers(), workers=1).mutants if mutant.contrast]
     assert any("hit is 'memory', not None" in contrast for contrast in contrasts)
     assert not any("order of messages" in contrast for contrast in contrasts)
+
+
+@pytest.mark.parametrize(("is_first", "verdict"), [(True, Verdict.HOLDS), (False, Verdict.VIOLATED)])
+def test_a_log_shows_whether_containers_are_one(is_first, verdict):
+    log = [{"action": "select"}, {"action": "look", "is_first": is_first}]
+    assert follow(Lanes(), log, properties=[]).verdict is verdict

@@ -32,6 +32,7 @@ from dscheck.checker.notation.properties import always
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import var
 from dscheck.checker.rules import faults
+from dscheck.checker.rules.audits.dict_order import StoredStates
 from dscheck.checker.rules.audits.surroundings import Surroundings
 from dscheck.checker.rules.instances import STEPS, Instance, fixed_steps
 from dscheck.checker.rules.system import System
@@ -312,6 +313,9 @@ def _search_system(
         progress=report_progress,
     )
     furthest = system.furthest
+    system.audit_precision(
+        report.trace, report.states, budget, scope=StoredStates(sum(report.stored), search.state)
+    )
     if report.finding is None:
         # "Impossible" relies on the cached runs of the methods, so a sample of them is run again as a check.
         system.audit(AUDIT_SAMPLE_SIZE, budget.seconds_left)

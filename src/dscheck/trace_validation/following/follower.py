@@ -37,7 +37,7 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.notation.model import with_revision
-from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, with_precision
+from dscheck.checker.notation.precision import NeedsPrecision, Precision, raise_precision, with_precision
 from dscheck.checker.notation.revisions import list_missing_properties
 from dscheck.checker.search.omissions import may_fail
 from dscheck.common.account import Account, Doubt, Guess
@@ -68,6 +68,7 @@ if TYPE_CHECKING:
 _EARLY_LINES: Final = 200
 """A restart after this line wastes much work, so the logs are then scanned for further restarts first."""
 _MAX_RESTARTS: Final = 100
+_MAX_EVENTS_WITH_SHARING: Final = 2_000
 _ROTATION: Final = re.compile(r"(?<=\.)(\w++)(?:\.[0-9]++)?(?:\.gz)?$")
 """The end of a name such as `node.log.2.gz`, with the suffix that it had before it was rotated."""
 
@@ -165,8 +166,26 @@ def _follow_in_some_order(model: Model, request: Request, budget: Budget) -> Val
     return _conclude(attempt, extra_account, budget)
 
 
+def _account_for_identity(attempt: Attempt) -> Account:
+    """Raise `NeedsPrecision` if the model may apply `is` to shared containers, which its states copy.
+
+    Keeping the sharing makes each step read whole variables. So a long log that fits gets an assumption.
+    """
+    layout = attempt.model.layout
+    if attempt.stop or layout.precision.keeps_sharing or not layout.sharing.is_used:
+        return Account()
+    from dscheck.checker.rules.audits.reachable import Reachable  # imported lazily: few models get here
+
+    if not Reachable(attempt.model).may_compare_identity:
+        return Account()
+    if attempt.search and attempt.search.goals and attempt.furthest > _MAX_EVENTS_WITH_SHARING:
+        return Account(assumptions=("no method applies `is` to a shared container",))
+    raise NeedsPrecision("the model may apply `is` to a shared container", Precision(keeps_sharing=True))
+
+
 def _conclude(attempt: Attempt, extra_account: Account, budget: Budget) -> Validation:
     """Return the result of an attempt. `extra_account` has the doubts and warnings from other attempts."""
+    extra_account += _account_for_identity(attempt)
     conclusion, search = Conclusion(attempt, extra_account), attempt.search
     if search and search.goals:
         return conclusion.describe_fit(search)
