@@ -29,6 +29,7 @@ VERDICTS = {
     "mutable_record": "holds",
     "one_field_changes": "violated",
     "order_hides_a_read": "violated",
+    "order_reaches_a_table": "violated",
     "snapshot_shares_rows": "violated",
     "table_in_dict_variable": "violated",
     "two_locks": "holds",

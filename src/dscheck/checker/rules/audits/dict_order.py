@@ -149,23 +149,18 @@ class DictOrderAudit:
             self._runs_left = inf
         elif mode == "none" or states > SMALL_SEARCH:
             self._runs_left = _MIN_RUNS + states // _STATES_PER_RUN
-        samples = [
-            sample
-            for (_, has_met_order), sample in self._samples.items()
-            if has_met_order or self._orders.reordered_tables or self._varies_identity
-        ]
-        count, is_complete = -1, True
-        while count != self._orders.count:  # a repeated run may store a dict in a new order
-            count = self._orders.count
+        # A repeated run may store a dict in a new order, or share a container, which all runs must then try.
+        known, is_complete = None, True
+        while is_complete and known != self._alternatives:
+            known, samples = self._alternatives, self._select_samples()
             self._audited.clear()
             self._loose.clear()
-            if not (self._audit(self._list_subjects(samples), budget) and self._audit_loose(scope, budget)):
-                is_complete = False
-                break
+            is_complete = self._audit(self._list_subjects(samples), budget) and self._audit_loose(
+                scope, budget
+            )
         self._is_cut_short = budget.is_expired
-        self._is_complete = (
-            is_complete and self._orders.is_complete and all(sample.stride == 1 for sample in samples)
-        )
+        has_all_runs = all(sample.stride == 1 for sample in self._select_samples())
+        self._is_complete = is_complete and self._orders.is_complete and has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
         """Audit the steps of a counterexample, and raise like `run`."""
@@ -187,6 +182,17 @@ class DictOrderAudit:
         system = self._system
         may_compare = system.surroundings is None or system.surroundings.may_compare_identity
         return may_compare and system.model.layout.sharing.is_used
+
+    @property
+    def _alternatives(self) -> tuple[int, int, bool]:
+        """Changes whenever there are more variations."""
+        return self._orders.count, len(self._orders.reordered_tables), self._varies_identity
+
+    def _select_samples(self) -> list[_Sample]:
+        may_all_vary = bool(self._orders.reordered_tables) or self._varies_identity
+        return [
+            sample for (_, has_met_order), sample in self._samples.items() if has_met_order or may_all_vary
+        ]
 
     def _may_matter(self) -> bool:
         layout = self._system.model.layout
