@@ -41,7 +41,7 @@ def main() -> None:
         timing = _time("lists_of_dicts", ["--max-version", version, "--workers", "1"], runs)
         print(f"| {version} versions | {timing.states:,} | {timing.cpu:.1f} |", flush=True)
     print("\n| model | states | seconds on one core | on two | speed-up |\n|---|--:|--:|--:|--:|")
-    for name, states in (("paxos_commit", "100000"), ("multi_paxos", "300000")):
+    for name, states in (("paxos_commit", "100000"), ("paxos_commit", "300000"), ("multi_paxos", "1000000")):
         one, two = (_time(name, ["--states", states, "--workers", cores], runs) for cores in "12")
         times = f"{one.wall:.1f} | {two.wall:.1f} | {one.wall / two.wall:.2f}"
         print(f"| `{name}` | {one.states:,} | {times} |", flush=True)

@@ -348,7 +348,7 @@ class SortedSetBase(set[Any]):
     """A set that iterates in canonical order."""
 
 def configure_codec(
-    describe: Callable[[type], tuple[str, type, list[tuple[str, bool]], bool, list[str]]],
+    describe: Callable[[type], tuple[str, type, list[tuple[str, bool]], bool, list[str], bool]],
     identify_leaf: Callable[[Any], object],
     resolve_proxy: Callable[[Any], tuple[object, object]],
     sort_members: Callable[[Any], list[Any]],
