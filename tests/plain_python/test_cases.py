@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from dscheck import ModelError, Verdict, explore, follow, mutate
+from dscheck import Model, ModelError, Verdict, action, before, every_step, explore, follow, mutate, var
 from plain_python.cases.declared_order import Tiers
 from plain_python.cases.ever_deeper import Deep
 from plain_python.cases.fifo import Fifo
@@ -110,3 +110,18 @@ def test_mutants_are_compared_with_the_order_that_the_original_needs():
 def test_a_log_shows_whether_containers_are_one(is_first, verdict):
     log = [{"action": "select"}, {"action": "look", "is_first": is_first}]
     assert follow(Lanes(), log, properties=[]).verdict is verdict
+
+
+def test_the_audit_of_a_step_property_ends_with_a_limited_search():
+    class Clock(Model):
+        time: dict[str, int] = var({"a": 0, "b": 0}, fixed_keys=False)
+
+        @action
+        def tick(self) -> None:
+            self.time["a"] += 1
+
+        @every_step
+        def advances(self) -> bool:
+            return sum(self.time.values()) > before(lambda: sum(self.time.values()))
+
+    assert explore(Clock(), depth=3, audit="all").states == 4

@@ -100,6 +100,7 @@ class DictOrderAudit:
         self._audited: defaultdict[int, dict[tuple[int, ...], set[tuple[int, ...]]]] = defaultdict(dict)
         """For each tree, and the slots that an audited run has used: their values in such runs."""
         self._runs_left: float = 0
+        self._state_count, self._has_all_transitions = 0, True
         self._is_complete = True
         self._is_cut_short = False
         """Whether Ctrl-C or a limit has ended the audit."""
@@ -143,6 +144,7 @@ class DictOrderAudit:
         if not self._may_matter():
             return
         self._is_complete, self._is_cut_short = False, True
+        self._state_count, self._has_all_transitions = states, True
         self.check_path(path)
         self._runs_left = _RUNS_IF_SMALL
         if mode == "all":
@@ -159,7 +161,9 @@ class DictOrderAudit:
                 scope, budget
             )
         self._is_cut_short = budget.is_expired
-        has_all_runs = all(sample.stride == 1 for sample in self._select_samples())
+        has_all_runs = self._has_all_transitions and all(
+            sample.stride == 1 for sample in self._select_samples()
+        )
         self._is_complete = is_complete and self._orders.is_complete and has_all_runs
 
     def check_path(self, path: Sequence[EngineStep]) -> None:
@@ -231,12 +235,14 @@ class DictOrderAudit:
         yield from transitions or ()
 
     def _list_transitions(self) -> Iterator[tuple[State | None, State]]:
-        """Search again, while runs are left. Yield the state before each step, or None, and the one after."""
+        """Search as many states again. Yield the state before each step, or None, and the one after it."""
         system = self._system
         pending = deque(map(trim_state, system.initial))
         seen = set(pending)
         yield from [(None, state) for state in pending]
-        while pending and self._runs_left > 0:
+        for _ in range(self._state_count):
+            if not pending or self._runs_left <= 0:
+                break
             before = pending.popleft()
             if not all(self._evaluate(tree, before).outcome == {1} for tree in system.trees("bound")):
                 continue
@@ -247,6 +253,7 @@ class DictOrderAudit:
                     if after not in seen:
                         seen.add(after)
                         pending.append(after)
+        self._has_all_transitions = not pending
 
     def _list_transition_subjects(self) -> Iterator[_Subject]:
         for before, after in self._list_transitions():
