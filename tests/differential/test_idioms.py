@@ -178,7 +178,9 @@ def summarize(model: Model, direct: Direct) -> object:
     except ModelError as refused:
         return str(refused)
     assert result.coverage is not None
-    return result.finding, result.levels, result.actions, result.coverage.values
+    # Only a tracked run gives a slot to an element that it tests, but that no state has.
+    values = {name: seen for name, seen in result.coverage.values.items() if seen != ("False",)}
+    return result.finding, result.levels, result.actions, values
 
 
 @pytest.mark.slow
