@@ -339,6 +339,14 @@ class DirectState:
     def take_writes(self) -> list[tuple[int, int]]:
         """End the run of a refinement mapping on this abstract state, and return its writes."""
 
+@final
+class CachedHelper:
+    """Stands for a bound method during direct runs, and reuses its results."""
+
+    def __new__(cls, state: DirectState, method: Callable[..., Any], /) -> Self: ...
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any: ...
+    def __getattr__(self, name: str, /) -> Any: ...
+
 # -- the values of a model
 
 class InvalidValue(ValueError):  # noqa: N818
@@ -355,6 +363,9 @@ def configure_codec(
     common_classes: list[type],
 ) -> None:
     """Supply Python's part of the codec. Only the first call has an effect."""
+
+def use_builtin_sets(is_on: bool, /) -> bool:
+    """Set whether this thread thaws sets as instances of `set` itself. Return the former setting."""
 
 def freeze(object: Any, /, *, keeps_sharing: bool = False) -> Any:
     """Return an immutable object as it is, and any other as a `Packed`. Raises InvalidValue."""
@@ -388,7 +399,13 @@ class Sharing:
     def count_facts(self) -> int:
         """Return a number that grows with each new fact."""
     def end_setup(self) -> None:
-        """Begin to look for globals among the containers that runs store."""
+        """Begin to look for unlisted globals among the containers that runs store."""
+    def add_global(self, name: str) -> int:
+        """Return the site of a global."""
+    def list_globals(self, sites: dict[int, int]) -> None:
+        """Set the site of each container in a global, by its id. The caller keeps them alive."""
+    def has_moves(self, site: int) -> bool:
+        """Return whether a container has moved from this site to another."""
     def add_tuple(self, items: list[int]) -> int:
         """Return a new site for a tuple whose items are at these sites."""
     def root(self, name: str) -> int: ...
@@ -402,7 +419,7 @@ class Sharing:
     def conflicts(self) -> list[tuple[str, str, str, str]]:
         """The changes that Python would show elsewhere: why, two sites that cause it, and the changed site.
 
-        The reason is "shared", "global", "assigned global" or "cached". Only the first has two sites.
+        The reason is "shared", "global" or "cached". Only the first has two sites.
         """
 
 @final
@@ -411,11 +428,16 @@ class Heap:
 
     def __new__(cls, sharing: Sharing, merge: Callable[[Any], Any] | None = None, /) -> Self:
         """`merge` may replace each thawed container at a site that may be shared."""
-    def thaw(self, packed: Packed, site: int, /) -> Any: ...
+    def thaw(self, packed: Packed, site: int, targets: dict[int, Any] | None = None, /) -> Any:
+        """`targets` has containers to fill, by their positions among the distinct `list_containers`."""
+    def thaw_entries(self, entries: dict[Any, Any], site: int, /) -> int:
+        """Thaw the packed values of a dict at this site, in place. Return their number."""
     def adopt(self, object: object, site: int, /) -> None:
         """Note that a new container or proxy stands for the one at this site."""
     def compare(self) -> int:
         """Report the changed containers. Return UNCHANGED, DEFAULTS_ADDED or CHANGED."""
+    def restore(self) -> None:
+        """Undo the changes that `compare` has found."""
     def hold(self, object: object, site: int, /) -> None:
         """Note that the next state has a container or proxy at this site, but not what is in it."""
     def freeze(self, object: Any, site: int, /) -> Any:

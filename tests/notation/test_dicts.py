@@ -5,6 +5,7 @@ from __future__ import annotations
 import heapq
 import json
 import pickle
+from array import array
 from collections import Counter, OrderedDict, defaultdict, deque
 from copy import deepcopy
 from dataclasses import dataclass
@@ -465,7 +466,7 @@ def contain_itself(self):
             r"e is declared as a dict, .*; write dict\(...\) around it",
         ),
         (lambda self: setattr(self, "e", None), r"cannot become None; to empty it, call clear\(\)"),
-        (lambda self: self.e.update(a=bytearray()), r"e\['a'\]: bytearray\(b''\) is a bytearray"),
+        (lambda self: self.e.update(a=array("b")), r"e\['a'\]: array\('b'\) is an array"),
         (lambda self: self.e.update({object(): 1}), "a key of e: .* is compared by identity"),
         (
             lambda self: self.d.get(True),

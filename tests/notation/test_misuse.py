@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pickle
+from array import array
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -128,19 +129,19 @@ def raises_exactly(message: str) -> Iterator[None]:
 DICT = "declare a dict whose keys come and go, var({}) or var({...}, fixed_keys=False)"
 MUTABLE = "which can change in place without the checker noticing"
 A_LIST = f"a list, {MUTABLE}; write tuple(...)"
-A_BYTEARRAY = f"bytearray(b'') is a bytearray, {MUTABLE}; write bytes(...)"
+AN_ARRAY = "array('b') is an array, which is not hashable; write a tuple, a NamedTuple or a frozen dataclass"
 
 
 @pytest.mark.parametrize(
     ("misuse", "place"),
     [
-        (lambda: setattr(S1, "log", bytearray()), "s1.log"),
-        (lambda: setattr(S1, "log", ([bytearray()],)), "s1.log"),
-        (lambda: S1.next.__setitem__(S2, {1: bytearray()}), "s1.next[s2]"),
+        (lambda: setattr(S1, "log", array("b")), "s1.log"),
+        (lambda: setattr(S1, "log", ([array("b")],)), "s1.log"),
+        (lambda: S1.next.__setitem__(S2, {1: array("b")}), "s1.next[s2]"),
     ],
 )
 def test_rejects_what_is_not_plain_data(misuse: Callable[[], None], place: str) -> None:
-    with run(MODEL), raises_exactly(f"{place}: {A_BYTEARRAY}"):
+    with run(MODEL), raises_exactly(f"{place}: {AN_ARRAY}"):
         misuse()
 
 
@@ -217,8 +218,8 @@ STRANGER = Other().stranger
             "z1 belongs to another model, so it has no state; use one of self.all(Stranger)",
         ),
         (
-            lambda: ANYTHING.send(S2, Vote(term=[bytearray()])),  # type: ignore[arg-type]
-            f"s1.send(...): {A_BYTEARRAY}",
+            lambda: ANYTHING.send(S2, Vote(term=[array("b")])),  # type: ignore[arg-type]
+            f"s1.send(...): {AN_ARRAY}",
         ),
     ],
 )

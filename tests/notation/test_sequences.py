@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from array import array
 from collections import deque
 from collections.abc import Callable
 from typing import Any
@@ -170,13 +171,13 @@ def test_printing_outside_of_a_run_observes_nothing() -> None:
 @pytest.mark.parametrize(
     ("misuse", "message"),
     [
-        (lambda: S1.log.append(bytearray()), r"s1\.log: .* is a bytearray, which can change in place"),  # type: ignore[arg-type]
+        (lambda: S1.log.append(array("b")), r"s1\.log: .* is an array, which is not hashable"),  # type: ignore[arg-type]
         (lambda: setattr(S1, "log", (1,)), r"s1\.log: \(1,\) is not a list; write list\(...\)"),
         (lambda: setattr(S1, "log", deque()), "is not a list; write"),
         (lambda: setattr(S1, "queue", [1]), "is not a deque; write"),
-        (lambda: setattr(S1, "log", [bytearray()]), r"s1\.log: .* is a bytearray, which can change in place"),
+        (lambda: setattr(S1, "log", [array("b")]), r"s1\.log: .* is an array, which is not hashable"),
         (lambda: setattr(S1, "queue", deque([1], 2)), "maxlen"),
-        (lambda: var([bytearray()]), "is a bytearray, which can change in place"),
+        (lambda: var([array("b")]), "is an array, which is not hashable"),
     ],
 )
 def test_rejects_invalid_items_and_assignments(misuse: Callable[[], object], message: str) -> None:

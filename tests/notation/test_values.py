@@ -6,6 +6,7 @@ import math
 import os
 import subprocess
 import sys
+from array import array
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 from datetime import date
@@ -300,7 +301,7 @@ def test_handles_are_not_values(name: str, advice: str) -> None:
 @pytest.mark.parametrize(
     ("initial", "advice"),
     [
-        (each(([bytearray()],)), "is a bytearray"),
+        (each(([array("b")],)), "is an array"),
         (
             (counter(0),),
             "is a counter, which cannot be part of a value; declare it as `x: Counter = var(counter(0))`",

@@ -17,7 +17,7 @@ from typing import Any
 
 from plain_python.imitation import Imitation, sort_keys, unshare
 from plain_python.notation import Node
-from plain_python.reference import Outcome, Reference, TooManyStatesError
+from plain_python.reference import TEMPLATE, Outcome, Reference, TooManyStatesError
 from plain_python.shapes import (
     CLASSES,
     CONTAINERS,
@@ -60,11 +60,14 @@ FEATURES = {
     "nodes": 0.35,
     "messages": 0.55,
     "crashes": 0.35,
+    "helpers": 0.4,
+    "template": 0.2,
 }
-"""The probability of each feature. The last two need nodes. A "simple" model shares nothing, and has only
-flat containers and dicts of them, which are the variables with the finest footprints."""
+"""The probability of each feature. "messages" and "crashes" need nodes. A "simple" model shares nothing,
+and has only flat containers and dicts of them, which are the variables with the finest footprints. A
+"template" is a global that a step stores."""
 
-SHARING_FEATURES = {"aliases", "shallow copies", "declared sharing", "setup", "identity"}
+SHARING_FEATURES = {"aliases", "shallow copies", "declared sharing", "setup", "identity", "template"}
 
 IMPORTS = """\
 import heapq
@@ -165,6 +168,35 @@ class Draft:
         self.setup = self.write_setup()
         self.actions = [self.write_action(operation) for operation in self.draw_operations()]
         self.handler = self.write_handler() if "messages" in features else None
+        self.template = self.add_template() if "template" in features else []
+        self.helpers: list[str] = []
+        if "helpers" in features:
+            self.actions = [list(map(self.extract_helper, lines)) for lines in self.actions]
+
+    def add_template(self) -> list[str]:
+        """Add a step that stores a global. Return the definition in the module, and that in the class."""
+        rng, body = self.rng, self.start_body()
+        definition = f"{TEMPLATE} = {write_new(rng, self.focus)}"
+        where = rng.choice(["module", "class", "setup"])
+        text = TEMPLATE if where == "module" else f"self.{TEMPLATE}"
+        body.features = self.features | {rng.choice(["aliases", "shallow copies"])}
+        body.store(body.copy(Place(text, self.focus)), self.focus)
+        self.actions[-1] = body.lines
+        if where == "setup":
+            self.setup.append(f"self.{definition}")
+        return [definition if where == "module" else "", definition if where == "class" else ""]
+
+    def extract_helper(self, line: str) -> str:
+        """Move the expression of a guard or an observation to a method of its own."""
+        match = re.fullmatch(r"require\((.*)\)|self\.seen = (.*)", line)
+        if match is None or re.search(r"\bv\d", expression := match[1] or match[2]):
+            return line
+        arguments = ", ".join(
+            word for word in ("p", "q", "key") if re.search(rf"\b{word}\b(?!=)", expression)
+        )
+        name, result = f"read{len(self.helpers)}", f"bool({expression})" if match[1] else expression
+        self.helpers.append(f"def {name}(self, {arguments}):\n    return {result}")
+        return line.replace(expression, f"self.{name}({arguments})")
 
     def wrap(self, shape: Shape, times: int) -> Shape:
         for _ in range(times):
@@ -330,6 +362,10 @@ class Draft:
         methods = ["def setup(self):\n" + indent("\n".join(self.setup), "    ")] if self.setup else []
         counting = [f"require(self.steps < {max_steps})", "self.steps += 1"] if max_steps else []
         methods += [write_method("action", f"act{n}", counting + body) for n, body in enumerate(self.actions)]
+        methods += self.helpers
+        if self.template:
+            parts.append(self.template[0])
+            lines.append(self.template[1])
         if max_steps:
             lines.append("steps: int = var(0)")
         if self.handler:

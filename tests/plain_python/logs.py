@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from plain_python.notation import NETWORK, Node, State
-from plain_python.reference import SCALARS, Reference, Step, identify_state
+from plain_python.reference import SCALARS, TEMPLATE, Reference, Step, identify_state
 
 MAX_EVENTS = 6
 
@@ -30,7 +30,7 @@ def record(step: Step) -> Event:
     arguments = [argument.name if isinstance(argument, Node) else argument for argument in step.arguments]
     note = step.message
     message = note and {"type": "Note", "number": note.number, "src": note.src.name, "dst": note.dst.name}
-    shown = {name: value for name, value in step.state.items() if name not in (NETWORK, "crashes")}
+    shown = {name: value for name, value in step.state.items() if name not in (NETWORK, TEMPLATE, "crashes")}
     return Event(step.name, arguments, message, {name: v for name, v in shown.items() if is_loggable(v)})
 
 

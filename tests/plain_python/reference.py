@@ -12,6 +12,7 @@ They have the same *contents*: what is left of a state without order and sharing
 
 from __future__ import annotations
 
+import re
 from collections import OrderedDict, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from copy import deepcopy
@@ -24,6 +25,8 @@ from plain_python import notation
 from plain_python.notation import NETWORK, Choice, Disabled, Message, Model, Node, Run, State, list_variables
 
 SCALARS = (int, str, bool, type(None))
+TEMPLATE = "TEMPLATE"
+"""The name of a global, class attribute or ordinary attribute that is copied with the state."""
 
 
 def identify(value: Any, numbers: dict[int, int] | None = None) -> Hashable:
@@ -92,8 +95,14 @@ class Reference:
     def __init__(self, source: str, **params: Any) -> None:
         self.names: dict[str, Any] = {"__name__": "reference_model"}
         source = source.replace("from dscheck import", f"from {notation.__name__} import")
+        source = re.sub(rf"(?<![.\w]){TEMPLATE}(?! =)", f"self.{TEMPLATE}", source)
         exec(compile(source, "<model>", "exec", dont_inherit=True), self.names)
         (cls,) = (cls for cls in self.names.values() if Model in getattr(cls, "__bases__", ()))
+        if TEMPLATE in source:
+            setattr(
+                cls, TEMPLATE, variable := notation.var(vars(cls).get(TEMPLATE, self.names.get(TEMPLATE)))
+            )
+            variable.__set_name__(cls, TEMPLATE)
         self.model = cls(**params)
         self.initial_states = []
         for run, error in run_all_choices(self._set_up, {NETWORK: []}):

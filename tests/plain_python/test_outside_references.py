@@ -1,4 +1,4 @@
-"""Containers that something outside the variables refers to, and functions that can tell a proxy from one."""
+"""Containers that a cache or a message refers to, and functions that distinguish a proxy from one."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import pickle
 from collections import Counter
 from dataclasses import asdict, dataclass
 from functools import cached_property
+from types import SimpleNamespace
 
 import pytest
 
@@ -24,79 +25,7 @@ from dscheck import (
     var,
 )
 
-TEMPLATE = {"peers": []}
-EMPTY = []
-
 both_kinds_of_runs = pytest.mark.parametrize("direct", ["off", "on"])
-
-
-def new_job(tags=[]):  # noqa: B006 - the mistake under test
-    return {"tags": tags}
-
-
-class Tags(Model):
-    jobs: list[dict] = var([])
-
-    @action
-    def submit(self) -> None:
-        require(len(self.jobs) < 2)
-        self.jobs.append(new_job())
-
-    @always
-    def is_short(self) -> bool:
-        return len(self.jobs) <= 2
-
-
-class ChangedTags(Tags):
-    @action
-    def tag(self) -> None:
-        require(self.jobs and not self.jobs[0]["tags"])
-        self.jobs[0]["tags"].append(1)
-
-
-class Peers(Model):
-    config: dict = var({})
-
-    @action
-    def reset(self) -> None:
-        self.config = TEMPLATE.copy()
-
-    @action
-    def join(self) -> None:
-        require(self.config and not self.config["peers"])
-        self.config["peers"].append("a")
-
-
-@both_kinds_of_runs
-@pytest.mark.parametrize(
-    ("model", "site"), [(ChangedTags, r"jobs\[\*\]\['tags'\]"), (Peers, r"config\['peers'\]")]
-)
-def test_a_stored_global_must_not_be_changed(model, site, direct):
-    with pytest.raises(ModelError, match=rf"stores a global or a default argument in \w+\.{site}"):
-        explore(model(), direct=direct)
-    assert (new_job(), TEMPLATE) == ({"tags": []}, {"peers": []})
-
-
-def test_a_stored_global_may_be_read():
-    result = explore(Tags())
-    assert (result.verdict, result.states, result.account.assumptions) == (Verdict.HOLDS, 3, ())
-
-
-def test_a_variable_gets_a_copy_of_a_global_and_says_so():
-    class Log(Model):
-        log: list[int] = var([])
-
-        @action
-        def clear(self) -> None:
-            self.log = EMPTY
-
-        @action
-        def append(self) -> None:
-            require(not self.log)
-            self.log.append(1)
-
-    (assumption,) = explore(Log()).account.assumptions
-    assert assumption.startswith("Log.log gets a copy of the global")
 
 
 @dataclass(frozen=True)
@@ -212,19 +141,48 @@ def test_library_functions_get_what_they_get_in_python(name, direct):
     assert explore(Store(), direct=direct).verdict is Verdict.HOLDS
 
 
-def test_the_type_of_a_list_variable_is_list():
+@both_kinds_of_runs
+def test_variables_have_the_built_in_types(direct):
     class Typed(Model):
-        log: list[int] = var([])
+        log: list[set[int]] = var([])
+        seen: set[int] = var({1})
 
         @action
         def fill(self) -> None:
-            self.log = [1]
+            self.log = [{1, 2}]
 
         @always
-        def is_list(self) -> bool:
-            return type(self.log) is list and len(self.log) < 2
+        def has_types(self) -> bool:
+            return type(self.log) is list and all(type(one) is set for one in [self.seen, *self.log])
 
-    assert explore(Typed()).verdict is Verdict.HOLDS
+    result = explore(Typed(), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+    assert follow(Typed(), [{"action": "fill"}]).verdict is Verdict.HOLDS
+
+
+@both_kinds_of_runs
+def test_a_namespace_and_a_bytearray_are_containers(direct):
+    class Disk(Model):
+        head: SimpleNamespace = var(SimpleNamespace(position=0, page=bytearray(2)))
+        saved: bytearray | None = var(None)
+
+        @action
+        def save(self) -> None:
+            require(self.head.position == 1)
+            self.saved = self.head.page
+
+        @action
+        def write(self) -> None:
+            require(self.head.position < 2)
+            self.head.page[self.head.position] = 7
+            self.head.position += 1
+
+        @always
+        def saved_is_old(self) -> bool:
+            return self.saved in (None, b"\7\0")
+
+    steps = explore(Disk(), direct=direct).trace.steps
+    assert [step.label for step in steps] == ["write()", "save()", "write()"]
 
 
 def test_a_logged_argument_may_be_a_counter():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from array import array
 from collections.abc import Mapping
 from typing import Any
 
@@ -214,7 +215,7 @@ def test_misuse_of_the_notation_in_an_unreachable_state_is_a_cti() -> None:
         @action
         def store(self) -> None:
             require(self.a < self.b)
-            self.c = bytearray()  # type: ignore[assignment]
+            self.c = array("b")  # type: ignore[assignment]
 
     cti = expect_cti(prove(Misuses()))
     assert cti.finding.failure is not None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from array import array
 from collections.abc import Callable
 
 import pytest
@@ -126,9 +127,9 @@ def test_misuse_raises_instead_of_giving_a_finding() -> None:
     class Misused(Lights):
         @action
         def misuse(self, light: Light) -> None:
-            light.switched = bytearray()  # type: ignore[assignment]
+            light.switched = array("b")  # type: ignore[assignment]
 
-    with pytest.raises(ModelError, match="write bytes"):
+    with pytest.raises(ModelError, match="is an array"):
         run_search(Misused())
 
 

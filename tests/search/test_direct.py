@@ -5,6 +5,7 @@ from __future__ import annotations
 import heapq
 import random
 import sys
+from array import array
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -486,8 +487,8 @@ def grow_while_iterating(model: Late) -> None:
 
 
 ERRORS: dict[str, Callable[[Any], object]] = {
-    "can change in place": lambda self: setattr(self, "value", (1, bytearray())),
-    "is a bytearray": lambda self: self.items.append(bytearray()),
+    "is not hashable": lambda self: setattr(self, "value", (1, array("b"))),
+    "is an array": lambda self: self.items.append(array("b")),
     "compared by identity": lambda self: self.members.add(object()),
     "has another type": lambda self: setattr(self, "members", {True}),
     "is not a variable": lambda self: setattr(self, "stpes", 1),

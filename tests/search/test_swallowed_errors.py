@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from contextlib import suppress
 
 import pytest
@@ -29,7 +30,7 @@ class Careless(Model):
 
 class BreaksARule(Careless):
     def work(self) -> None:
-        self.was = bytearray(1)
+        self.was = array("b")
 
 
 class Refuses(Careless):
@@ -43,7 +44,7 @@ class Fails(Careless):
 
 
 def test_a_swallowed_model_error_is_raised() -> None:
-    with pytest.raises(ModelError, match="a bytearray, which can change in place"):
+    with pytest.raises(ModelError, match="an array, which is not hashable"):
         explore(BreaksARule())
 
 

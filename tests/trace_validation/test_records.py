@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from array import array
+
 import pytest
 
 from dscheck import (
@@ -228,7 +230,7 @@ def test_log_sets_the_parameters():
         (lambda record: exit(0), "SystemExit"),
         (lambda record: "roll", "not a Reading"),
         (lambda record: Reading("roll", after={"totl": 1}), "Did you mean total"),
-        (lambda record: Reading(assign={"total": bytearray()}), "a bytearray"),
+        (lambda record: Reading(assign={"total": array("b")}), "an array"),
     ],
 )
 def test_errors_of_a_mapping_have_their_place(read, problem):

@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck._engine import Report, Search
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import NeedsPrecision, Precision, raise_precision, requesting
+from dscheck.checker.notation.precision import Precision, repeat_precisely, requesting
 from dscheck.checker.notation.properties import always
 from dscheck.checker.notation.values import format_value
 from dscheck.checker.notation.variables import var
@@ -287,14 +287,13 @@ def _search(
     model: Model, depth: int | None, budget: Budget, progress: Progress | None, story: Sequence[StoryStep]
 ) -> _SearchResult:
     """Search with every dict in its order of insertion, since "impossible" must not rest on a sample."""
-    precision = Precision(keeps_all_orders=True)
-    while True:
-        try:
-            with requesting(precision):
-                system = _StorySystem(model, story)
-            return _search_system(system, depth, budget, progress)
-        except NeedsPrecision as error:
-            precision = raise_precision(precision, error)
+
+    def search(precision: Precision) -> _SearchResult:
+        with requesting(precision):
+            system = _StorySystem(model, story)
+        return _search_system(system, depth, budget, progress)
+
+    return repeat_precisely(search, Precision(keeps_all_orders=True))
 
 
 def _search_system(

@@ -178,7 +178,9 @@ impl DirectTable {
             let count = read_varint(&self.bytes, &mut position);
             results.extend((0..count).map(|_| decode(|| read_varint(&self.bytes, &mut position))));
         }
-        results.sort_by_key(|result| (result.step, result.tree));
+        if !results.is_sorted_by_key(|result| (result.step, result.tree)) {
+            results.sort_by_key(|result| (result.step, result.tree));
+        }
         StateResults { state, results }
     }
 }

@@ -60,14 +60,15 @@ unsafe extern "C" fn get(
     owner: *mut ffi::PyObject,
     _class: *mut ffi::PyObject,
 ) -> *mut ffi::PyObject {
-    Python::attach(|py| {
-        // SAFETY: Python calls this slot with a valid descriptor, and with a valid owner or null.
-        let (variable, owner) =
-            unsafe { (Bound::from_borrowed_ptr(py, variable), Bound::from_borrowed_ptr_or_opt(py, owner)) };
-        let Some(owner) = owner.filter(|owner| !owner.is_none()) else { return variable.into_ptr() };
-        read(&variable, &owner).map(Bound::into_ptr).unwrap_or_else(|error| {
-            error.restore(py);
-            null_mut()
-        })
+    // SAFETY: Python calls this slot on an attached thread, with a valid descriptor, and with a valid owner
+    // or null.
+    let (py, variable, owner) = unsafe {
+        let py = Python::assume_attached();
+        (py, Borrowed::from_ptr(py, variable), Borrowed::from_ptr_or_opt(py, owner))
+    };
+    let Some(owner) = owner.filter(|owner| !owner.is_none()) else { return variable.to_owned().into_ptr() };
+    read(&variable, &owner).map(Bound::into_ptr).unwrap_or_else(|error| {
+        error.restore(py);
+        null_mut()
     })
 }

@@ -5,14 +5,15 @@ use std::mem::take;
 use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyTuple};
+use smallvec::SmallVec;
 
 use super::slots::{Part, Parts, Slot, Written};
 use super::state::{Cell, DirectState, Form, Thawed, needs_tracking};
 use crate::model::rules::Outcome;
-use crate::python::values::classes::{Class, Kind, hooks};
+use crate::python::values::classes::{Class, Kind, hooks, strip_common};
 use crate::python::values::encoder::Observer;
 use crate::python::values::heap::{Change, Holders, Snapshot};
-use crate::python::values::sharing::{Mark, Sharing, Site, Step};
+use crate::python::values::sharing::{Sharing, Site, Step};
 use crate::util::hashing::FastMap;
 
 type Writes = Vec<(u32, u32)>;
@@ -69,7 +70,7 @@ impl<'py> Commit<'_, 'py> {
 
     fn hold(&mut self, object: &Bound<PyAny>, site: Site) {
         if self.notes_sharing {
-            self.buffers.holders.note_held(object, site, Mark::AssignedGlobal, self.sharing);
+            self.buffers.holders.note_held(object, site, self.sharing);
         }
     }
 
@@ -100,7 +101,7 @@ impl<'py> Commit<'_, 'py> {
             (identity, object) = hooks()?.resolve_proxy.bind(self.py).call1((object,))?.extract()?;
             class = Class::of(&object)?;
         }
-        let mut children = Vec::new();
+        let mut children = Vec::with_capacity(64);
         class.list_children(&object, &mut children)?;
         let is_expected =
             class.built.is(&expected.built) && header.iter().zip(&children).all(|(a, b)| a.is(b));
@@ -112,7 +113,14 @@ impl<'py> Commit<'_, 'py> {
         let children = &children[header.len()..];
         match cell.form {
             Form::Table => self.store_table(cell, &object, children, is_read),
-            Form::Set | Form::Dict => self.store_members(number, children),
+            Form::Set if is_read && thawed.object.as_ref().is_some_and(|own| own.is(&object)) => {
+                // Most members are where they were. The set has the only snapshot, as they are immutable.
+                let (before, now) = strip_common(thawed.snapshots.list_children(0), children);
+                let before = before.iter().map(|member| self.find_slot(cell, member.bind(self.py)));
+                let before = before.collect::<PyResult<Vec<_>>>()?.into_iter().flatten();
+                self.store_members(number, now, before)
+            }
+            Form::Set | Form::Dict => self.store_members(number, children, cell.present.iter().copied()),
             _ => {
                 let number_item = |item| self.number_part(item, cell, Some(Step::Any));
                 let items = children.iter().map(number_item).collect::<PyResult<Vec<_>>>()?;
@@ -158,19 +166,31 @@ impl<'py> Commit<'_, 'py> {
             .try_for_each(|(value, (_, entry))| self.store(*entry, value, is_read))
     }
 
-    /// Stores the members of a set, or the keys and values of a dict.
-    fn store_members(&mut self, number: u32, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
+    /// Returns the slot of a member of a set or dict, if it has one.
+    fn find_slot(&mut self, cell: &Cell, member: &Bound<PyAny>) -> PyResult<Option<u32>> {
+        let Some(part) = self.parts.number_immutable(member)? else { return needs_tracking() };
+        Ok(cell.slot_of.get(&part).copied())
+    }
+
+    /// Stores members of a set, or the keys and values of a dict, which replace those in the slots `before`.
+    fn store_members(
+        &mut self,
+        number: u32,
+        children: &[Bound<'py, PyAny>],
+        before: impl Iterator<Item = u32>,
+    ) -> PyResult<()> {
         let cell = &self.cells[number as usize];
-        let (stride, mut present) = (if cell.form == Form::Set { 1 } else { 2 }, Vec::new());
+        let (stride, mut present) =
+            (if cell.form == Form::Set { 1 } else { 2 }, SmallVec::<[u32; 32]>::new());
         for (position, member) in children.chunks_exact(stride).enumerate() {
-            let Some(key) = self.parts.number_immutable(&member[0])? else { return needs_tracking() };
-            let Some(&slot) = cell.slot_of.get(&key) else {
+            let Some(slot) = self.find_slot(cell, &member[0])? else {
                 self.new_members.push((number, member[0].clone()));
                 continue;
             };
             present.push(slot);
             if let [key, value] = member {
-                let mut entry = vec![self.number_part(value, cell, Some(Step::Key(key)))?];
+                let mut entry = SmallVec::<[Part; 2]>::new();
+                entry.push(self.number_part(value, cell, Some(Step::Key(key)))?);
                 if cell.has_positions {
                     entry.extend(self.parts.number_immutable(position.into_pyobject(self.py)?.as_any())?);
                 }
@@ -181,8 +201,8 @@ impl<'py> Commit<'_, 'py> {
             }
         }
         present.sort_unstable();
-        let removed = cell.present.iter().filter(|slot| present.binary_search(slot).is_err());
-        self.writes.extend(removed.map(|&slot| (slot, 0)));
+        let removed = before.filter(|slot| present.binary_search(slot).is_err());
+        self.writes.extend(removed.map(|slot| (slot, 0)));
         Ok(())
     }
 

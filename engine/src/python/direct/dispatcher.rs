@@ -21,14 +21,15 @@ use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
 use std::time::Instant;
 
-use pyo3::exceptions::PyValueError;
+use pyo3::exceptions::{PyKeyboardInterrupt, PyMemoryError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyList, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 
 use super::batch::DirectBatch;
-use super::memo::Memo;
+use super::memo::{Memo, Node, Reply};
 use super::portable::{CommonNumbers, PortableReply};
+use super::reads::Read;
 use super::state::{DirectState, needs_tracking};
 use crate::model::rules::{DirectResult, Leaf, Outcome, Picks};
 use crate::model::search::DirectQuery;
@@ -37,6 +38,9 @@ use crate::util::hashing::FastMap;
 
 /// One query in this many is timed, for the profiler.
 const TIMING_STRIDE: usize = 32;
+
+/// The most entries of the caches together, which take about 200 MB.
+const MAX_ENTRIES: usize = 4_000_000;
 
 /// How to run one tree.
 struct Call {
@@ -85,15 +89,24 @@ impl Dispatcher {
         &mut self,
         py: Python<'_>,
         query: &DirectQuery,
+        uses_memo: bool,
         mut answer: impl FnMut(&mut Dispatcher, u32, Option<u32>) -> PyResult<()>,
     ) -> PyResult<()> {
         self.round += 1;
-        self.memo.limit_size(&mut *self.state.try_borrow_mut(py)?);
-        self.state.try_borrow_mut(py)?.load(py, &query.state)?;
+        {
+            let state = &mut *self.state.try_borrow_mut(py)?;
+            if self.memo.len() + state.helpers.len() + state.versions.len() > MAX_ENTRIES {
+                self.memo = Memo::default();
+                state.forget_versions();
+            }
+            state.load(py, &query.state)?;
+            state.helpers.run = uses_memo.then(|| (self.run.clone_ref(py), self.raised.clone_ref(py)));
+        }
         for &tree in &query.trees {
             answer(self, tree, None)?;
         }
-        // A step property runs in the state after the step.
+        // A step property runs in the state after the step, and reads two states, which the caches cannot.
+        self.state.try_borrow_mut(py)?.helpers.run = None;
         for (outcome, tree, successor) in &query.steps {
             self.state.try_borrow_mut(py)?.load(py, successor)?;
             self.state.try_borrow_mut(py)?.other_state = Some(query.state.clone());
@@ -101,6 +114,53 @@ impl Dispatcher {
         }
         self.state.try_borrow_mut(py)?.other_state = None;
         Ok(())
+    }
+
+    /// Looks for the reply of a tree in the memo.
+    fn find_reply(&self, py: Python<'_>, tree: u32) -> PyResult<Option<Reply>> {
+        let Some(mut node) = self.memo.root(tree) else { return Ok(None) };
+        let mut state = self.state.try_borrow_mut(py)?;
+        loop {
+            let (version, id) = match node {
+                Node::End(reply) => return Ok(Some(reply)),
+                Node::Branch(Read::Cell(cell), id) => (Some(state.version(cell)), id),
+                Node::Branch(Read::Slot(slot), id) => (Some(state.numbers[slot as usize]), id),
+                Node::Branch(Read::Call(call), id) => {
+                    if state.find_last_result(call).is_none() {
+                        drop(state);
+                        self.repeat_call(py, call)?;
+                        state = self.state.try_borrow_mut(py)?;
+                    }
+                    (state.find_last_result(call), id)
+                }
+            };
+            let Some(next) = version.and_then(|version| self.memo.edges.follow(id, version)) else {
+                return Ok(None);
+            };
+            node = next;
+        }
+    }
+
+    /// Calls a helper, and undoes whatever it does. If it raises, so will the method that calls it.
+    fn repeat_call(&self, py: Python<'_>, call: u32) -> PyResult<()> {
+        let is_fatal = |error: &PyErr| {
+            error.is_instance_of::<PyKeyboardInterrupt>(py) || error.is_instance_of::<PyMemoryError>(py)
+        };
+        DirectState::repeat_call(self.state.bind(py), call).err().filter(is_fatal).map_or(Ok(()), Err)?;
+        if !self.raised.bind(py).is_empty() {
+            self.raised.bind(py).del_slice(0, usize::MAX)?;
+        }
+        self.discard(py).map(drop)
+    }
+
+    /// Undoes a run. Returns whether it has made a choice.
+    fn discard(&self, py: Python<'_>) -> PyResult<bool> {
+        if self.has_effects(py)? {
+            self.run.call_method0(py, intern!(py, "clear"))?;
+        }
+        let mut state = self.state.try_borrow_mut(py)?;
+        state.discard(py)?;
+        Ok(!state.arities.is_empty())
     }
 
     /// Appends the reply of a tree in the current state.
@@ -118,14 +178,11 @@ impl Dispatcher {
             results.push(result(Leaf::Disabled));
             return Ok(());
         }
-        {
-            let state = &mut *self.state.try_borrow_mut(py)?;
-            if let Some(reply) = uses_memo.then(|| self.memo.find(tree, state)).flatten() {
-                results.extend_from_slice(reply);
-                return Ok(());
-            }
-            state.begin_call();
+        if let Some(reply) = if uses_memo { self.find_reply(py, tree)? } else { None } {
+            self.memo.reuse(tree, reply, results);
+            return Ok(());
         }
+        self.state.try_borrow_mut(py)?.begin_call();
         if let Entry::Vacant(new) = self.calls.entry(tree) {
             let (function, arguments, is_step, if_true) =
                 executor.call_method1("prepare", (tree,))?.extract()?;
@@ -144,10 +201,9 @@ impl Dispatcher {
         if results.len() == first {
             results.push(result(Leaf::Disabled));
         }
-        let state = &mut *self.state.try_borrow_mut(py)?;
-        if let Some(reads) = state.reads.take().filter(|_| uses_memo) {
-            self.memo.add(tree, &reads, state, &results[first..]);
-            state.reads = Some(reads);
+        let reads = &self.state.try_borrow(py)?.reads;
+        if uses_memo && !reads.scope.has_other_reads {
+            self.memo.add(tree, reads.list(), &results[first..]);
         }
         Ok(())
     }
@@ -218,14 +274,7 @@ impl Dispatcher {
         if !raised.is_empty() {
             return needs_tracking(); // the method has caught a failed guard or a ModelError
         }
-        if self.has_effects(py)? {
-            self.run.call_method0(py, intern!(py, "clear"))?;
-        }
-        let has_chosen = {
-            let mut state = self.state.try_borrow_mut(py)?;
-            state.discard(py)?;
-            !state.arities.is_empty()
-        };
+        let has_chosen = self.discard(py)?;
         if let Some(offset) = guard.filter(|_| !has_chosen) {
             self.share_guard(executor, tree, offset.extract()?)?;
         }
@@ -303,7 +352,7 @@ impl Dispatcher {
         let mut replies = replies.map_err(to_value_error)?.unwrap_or_default().into_iter();
         for (index, (query, results)) in batch.queries.iter().zip(&mut batch.results).enumerate() {
             results.reserve(2 * query.run_count());
-            self.for_each_run(py, query, |this, tree, step| {
+            self.for_each_run(py, query, uses_memo, |this, tree, step| {
                 if let Some(reply) = replies.next().filter(|reply| !reply.is_empty()) {
                     let state = &mut *this.state.try_borrow_mut(py)?;
                     results.extend(reply.into_iter().map(|result| result.import(state, tree, step)));
@@ -328,7 +377,7 @@ impl Dispatcher {
         let count_facts = || executor.call_method0(intern!(py, "count_facts"))?.extract::<usize>();
         let mut facts = count_facts()?;
         for query in &batch.queries {
-            self.for_each_run(py, query, |this, tree, step| {
+            self.for_each_run(py, query, true, |this, tree, step| {
                 let (calls_before, facts_before) = (this.call_count, facts);
                 results.clear();
                 this.reply(executor, tree, step, true, &mut results)?;

@@ -1,118 +1,150 @@
-//! Reuses the reply of a method in states that agree in all the variables that it has read.
+//! Reuses the reply of a method in states that agree in all that it has read.
 //!
-//! Each method with its arguments has a decision tree over the versions of whole variables:
+//! Each method with its arguments has a decision tree over the versions of whole variables, and over the
+//! results of its calls of helpers:
 //!
 //! ```text
-//! controller? ── 7 ── requests? ── 12 ── the reply
+//! total()? ── 7 ── requests? ── 12 ── the reply
 //! ```
 //!
 //! That is coarser than a footprint, but costs almost nothing to record. It is only a cache: it is cleared
 //! when it is full, and a method that seldom finds its reply here does without it for a while.
 
-use super::state::{DirectState, Read};
-use crate::model::rules::DirectResult;
+use super::reads::Read;
+use crate::model::rules::{DirectResult, Leaf, Picks};
 use crate::util::hashing::FastMap;
 
-/// The most edges, results and versions together, which take about 200 MB.
-const MAX_ENTRIES: usize = 4_000_000;
-
-/// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses.
+/// After this many misses of a method, its hits are counted. With fewer than `MIN_HITS`, it pauses, for twice as
+/// many calls as the last time.
 const WINDOW: u32 = 1024;
 const MIN_HITS: u32 = WINDOW / 8;
-const PAUSE: u32 = 8 * WINDOW;
+const MIN_PAUSE: u32 = 8 * WINDOW;
+const MAX_PAUSE: u32 = 64 * WINDOW;
 
 #[derive(Clone, Copy)]
-enum Node {
-    /// The next thing to read, and the id of this node in `Memo::edges`.
+pub enum Node<End> {
+    /// The next thing to read, and the id of this node.
     Branch(Read, u32),
+    End(End),
+}
+
+/// The edges of some decision trees. The caller stores their roots.
+pub struct Edges<End> {
+    /// By the id of a branch and the version that it has read.
+    children: FastMap<(u32, u32), Node<End>>,
+    branches: u32,
+}
+
+impl<End> Default for Edges<End> {
+    fn default() -> Self {
+        Edges { children: FastMap::default(), branches: 0 }
+    }
+}
+
+impl<End: Copy> Edges<End> {
+    pub fn len(&self) -> usize {
+        self.children.len()
+    }
+
+    pub fn follow(&self, branch: u32, version: u32) -> Option<Node<End>> {
+        self.children.get(&(branch, version)).copied()
+    }
+
+    /// Adds a path of reads with their versions. It replaces a subtree that reads something else next, as
+    /// after a helper has stopped being cached.
+    pub fn add(&mut self, root: &mut Option<Node<End>>, path: &[(Read, u32)], end: End) {
+        let (mut edge, mut known) = (None, *root);
+        let mut attach = |children: &mut FastMap<_, _>, edge, node| match edge {
+            Some(edge) => drop(children.insert(edge, node)),
+            None => *root = Some(node),
+        };
+        for &(read, version) in path {
+            (edge, known) = match known {
+                Some(Node::Branch(expected, id)) if expected == read => {
+                    (Some((id, version)), self.follow(id, version))
+                }
+                _ => {
+                    self.branches += 1;
+                    attach(&mut self.children, edge, Node::Branch(read, self.branches));
+                    (Some((self.branches, version)), None)
+                }
+            };
+        }
+        attach(&mut self.children, edge, Node::End(end));
+    }
+}
+
+#[derive(Clone, Copy)]
+pub enum Reply {
+    /// One result without picks, which saves a CPU cache miss.
+    Only(Leaf),
     /// The start and the end of a range of `Memo::results`.
-    Reply(u32, u32),
+    Range(u32, u32),
 }
 
 #[derive(Default)]
 struct Tree {
-    root: Option<Node>,
+    root: Option<Node<Reply>>,
     hits: u32,
     misses: u32,
     /// The number of further calls that do without the memo.
     pause: u32,
+    last_pause: u32,
 }
 
 #[derive(Default)]
 pub struct Memo {
     trees: Vec<Tree>,
-    /// By the id of a branch and the version that it has read.
-    edges: FastMap<(u32, u32), Node>,
-    branches: u32,
-    results: Vec<DirectResult>,
+    pub edges: Edges<Reply>,
+    results: Vec<(Picks, Leaf)>,
 }
 
 impl Memo {
-    fn tree(&mut self, tree: u32) -> &mut Tree {
-        if self.trees.len() <= tree as usize {
-            self.trees.resize_with(tree as usize + 1, Tree::default);
-        }
-        &mut self.trees[tree as usize]
+    pub fn len(&self) -> usize {
+        self.edges.len() + self.results.len()
     }
 
-    pub fn find(&mut self, tree: u32, state: &mut DirectState) -> Option<&[DirectResult]> {
-        let mut node = Some(self.tree(tree)).filter(|tree| tree.pause == 0)?.root?;
-        loop {
-            match node {
-                Node::Branch(read, id) => node = *self.edges.get(&(id, state.version(read)))?,
-                Node::Reply(start, end) => {
-                    self.tree(tree).hits += 1;
-                    return self.results.get(start as usize..end as usize);
-                }
+    /// Returns the root of a tree, unless it pauses.
+    pub fn root(&self, tree: u32) -> Option<Node<Reply>> {
+        self.trees.get(tree as usize).filter(|tree| tree.pause == 0)?.root
+    }
+
+    /// Appends the results of a reply that was found in a tree.
+    pub fn reuse(&mut self, tree: u32, reply: Reply, results: &mut Vec<DirectResult>) {
+        self.trees[tree as usize].hits += 1;
+        let result = |(picks, leaf)| DirectResult { tree, step: None, picks, leaf };
+        match reply {
+            Reply::Only(leaf) => results.push(result((Picks::new(), leaf))),
+            Reply::Range(start, end) => {
+                results.extend(self.results[start as usize..end as usize].iter().cloned().map(result))
             }
         }
     }
 
-    /// Adds the reply of a call that `find` lacked, and that has read `reads`.
-    pub fn add(&mut self, number: u32, reads: &[Read], state: &mut DirectState, reply: &[DirectResult]) {
-        let tree = self.tree(number);
+    /// Adds the reply of a call that was not found.
+    pub fn add(&mut self, tree: u32, reads: &[(Read, u32)], results: &[DirectResult]) {
+        if self.trees.len() <= tree as usize {
+            self.trees.resize_with(tree as usize + 1, Tree::default);
+        }
+        let tree = &mut self.trees[tree as usize];
         if tree.pause > 0 {
             tree.pause -= 1;
             return;
         }
         tree.misses += 1;
         if tree.misses == WINDOW {
-            tree.pause = if tree.hits < MIN_HITS { PAUSE } else { 0 };
-            (tree.hits, tree.misses) = (0, 0);
+            tree.pause =
+                if tree.hits < MIN_HITS { (2 * tree.last_pause).clamp(MIN_PAUSE, MAX_PAUSE) } else { 0 };
+            (tree.hits, tree.misses, tree.last_pause) = (0, 0, tree.pause);
         }
-        let (mut edge, mut known) = (None, tree.root);
-        for position in 0..=reads.len() {
-            let node = match (known, reads.get(position)) {
-                (Some(node @ Node::Branch(expected, _)), Some(&read)) if expected == read => node,
-                // The method reads in another order than before, as a loop over a built-in set may.
-                (Some(_), _) => return,
-                (None, Some(&read)) => {
-                    self.branches += 1;
-                    Node::Branch(read, self.branches)
-                }
-                (None, None) => {
-                    let start = self.results.len() as u32;
-                    self.results.extend_from_slice(reply);
-                    Node::Reply(start, self.results.len() as u32)
-                }
-            };
-            match (known, edge) {
-                (Some(_), _) => {}
-                (None, Some(edge)) => drop(self.edges.insert(edge, node)),
-                (None, None) => self.tree(number).root = Some(node),
+        let reply = match results {
+            [only] if only.picks.is_empty() => Reply::Only(only.leaf),
+            _ => {
+                let start = self.results.len() as u32;
+                self.results.extend(results.iter().map(|result| (result.picks.clone(), result.leaf)));
+                Reply::Range(start, self.results.len() as u32)
             }
-            if let Node::Branch(read, id) = node {
-                let next = (id, state.version(read));
-                (edge, known) = (Some(next), known.and_then(|_| self.edges.get(&next).copied()));
-            }
-        }
-    }
-
-    /// Starts again if it is full. No run may be in progress.
-    pub fn limit_size(&mut self, state: &mut DirectState) {
-        if self.edges.len() + self.results.len() + state.versions.len() > MAX_ENTRIES {
-            *self = Memo::default();
-            state.forget_versions();
-        }
+        };
+        self.edges.add(&mut tree.root, reads, reply);
     }
 }

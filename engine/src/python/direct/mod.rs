@@ -11,7 +11,8 @@
 //!
 //! * `batch` has the runs that a search asks for.
 //! * `dispatcher` calls their methods, once for each combination of their choices.
-//! * `memo` reuses the result of a method in states that agree in all variables that it has read.
+//! * `memo` reuses the result of a method in states that agree in all that it has read, which `reads` records.
+//! * `helpers` does the same for the methods that it calls.
 //! * `portable` passes replies from a forked process to its parent.
 //! * `slots` numbers the values that are written.
 
@@ -19,8 +20,10 @@ mod access;
 mod batch;
 mod commit;
 mod dispatcher;
+mod helpers;
 mod memo;
 mod portable;
+mod reads;
 mod slots;
 mod state;
 
@@ -35,6 +38,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<DirectBatch>()?;
     module.add_class::<state::DirectState>()?;
     module.add_class::<dispatcher::Dispatcher>()?;
+    module.add_class::<helpers::CachedHelper>()?;
     module.add("VariableBase", access::create(module.py())?)?;
     module.add_function(wrap_pyfunction!(access::call_with_states, module)?)
 }

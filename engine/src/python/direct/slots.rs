@@ -33,12 +33,13 @@ pub struct Parts {
     by_address: FastMap<usize, Part>,
     /// Other objects that must stay alive, since a key of the maps above has their address.
     aliases: Vec<Py<PyAny>>,
-    encoder: Encoder,
+    pub encoder: Encoder,
 }
 
 impl Parts {
     pub fn new(python_key: Py<PyAny>, represent: Py<PyAny>) -> Parts {
-        let (stored, exact, represented, by_address, aliases, encoder) = Default::default();
+        let ((stored, exact, represented, by_address, aliases), encoder) =
+            (Default::default(), Encoder::with_cache());
         Parts { python_key, represent, stored, exact, represented, by_address, aliases, encoder }
     }
 
@@ -129,6 +130,7 @@ impl Parts {
     }
 
     pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
+        self.encoder.traverse(visit)?;
         let stored = self.stored.iter().flat_map(|(value, key)| [Some(value), key.as_ref()]).flatten();
         stored.chain(&self.aliases).chain([&self.represent]).try_for_each(|object| visit.call(object))
     }

@@ -11,9 +11,12 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyList, PySet, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
+use smallvec::SmallVec;
 
 use super::NeedsTracking;
 use super::commit::Buffers;
+use super::helpers::Helpers;
+use super::reads::{Read, Reads};
 use super::slots::{Part, Parts, Slot};
 use crate::model::rules::{RuleSet, StateKey};
 use crate::python::rules::Rules;
@@ -22,6 +25,9 @@ use crate::python::values::heap::{Change, Snapshots};
 use crate::python::values::packed::{Packed, Recorder};
 use crate::python::values::sharing::{Sharing, Site, Step};
 use crate::util::hashing::FastMap;
+
+/// How many parts of a cell's previous object are searched for one that can be used again.
+const MAX_SKIPPED_PARTS: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Form {
@@ -58,8 +64,6 @@ pub struct Cell {
     /// For a set: all possible members in canonical order, if they are known.
     universe: Option<Py<PyTuple>>,
     version: Option<u32>,
-    /// The last value of `DirectState::call` at which it was read.
-    read_in: u64,
 }
 
 /// An item, entry or value that was thawed from a `Packed`.
@@ -96,13 +100,6 @@ pub struct Objects {
     borrowed: Snapshots,
 }
 
-/// Something that a run has read.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Read {
-    Cell(u32),
-    Slot(u32),
-}
-
 #[pyclass(module = "dscheck._engine")]
 pub struct DirectState {
     /// The engine's tables for the model, which number the outcomes. Other threads share them.
@@ -113,7 +110,7 @@ pub struct DirectState {
     pub other_state: Option<StateKey>,
     /// Counts the moves to a state.
     #[pyo3(get)]
-    loads: u64,
+    pub loads: u64,
     /// The number of each slot's current value, and a copy for Python.
     pub numbers: Vec<u32>,
     python_numbers: Py<PyList>,
@@ -129,10 +126,10 @@ pub struct DirectState {
     /// A second set of objects, for the state before a step.
     other_objects: Objects,
     pub buffers: Buffers,
-    /// Counts the calls of methods. The runs for all choices of one call count as one.
-    call: u64,
-    /// What the current call has read, in order; `None` if that is not known.
-    pub reads: Option<Vec<Read>>,
+    /// Empty, but with allocated memory.
+    spare: Thawed,
+    pub reads: Reads,
+    pub helpers: Helpers,
     /// For each choice of the current run, the index of the option to take; later ones take the first.
     pub picks: Vec<u32>,
     /// The number of options of each choice so far.
@@ -144,42 +141,55 @@ pub fn needs_tracking<T>() -> PyResult<T> {
     Err(NeedsTracking::new_err(()))
 }
 
+/// Returns whether an object is a built-in or a constant set.
+fn is_unsorted_set(object: &Bound<PyAny>, cell: &Cell) -> bool {
+    let is_sorted = cell.empty.as_ref().is_some_and(|(class, _)| object.get_type().is(&class.built));
+    !is_sorted && object.is_instance_of::<PySet>()
+}
+
 impl DirectState {
     pub fn find_cell(&self, owner: &Bound<PyAny>, variable: &Bound<PyAny>) -> Option<u32> {
         self.by_variable.get(&(owner.as_ptr() as usize, variable.as_ptr() as usize)).copied()
     }
 
     pub fn begin_call(&mut self) {
-        self.call += 1;
-        self.reads.get_or_insert_default().clear();
+        self.reads.begin_call();
         self.picks.clear();
         self.arities.clear();
     }
 
-    pub fn version(&mut self, read: Read) -> u32 {
-        let number = match read {
-            Read::Slot(slot) => return self.numbers[slot as usize],
-            Read::Cell(number) => number as usize,
-        };
+    #[inline]
+    pub fn version(&mut self, number: u32) -> u32 {
+        let cell = &self.cells[number as usize];
+        match (cell.form, cell.version) {
+            (Form::Value | Form::Sequence, _) => self.numbers[cell.slots[0] as usize],
+            (_, Some(version)) => version,
+            _ => self.number_contents(number as usize),
+        }
+    }
+
+    /// Returns the version of a cell with several slots.
+    fn number_contents(&mut self, number: usize) -> u32 {
         let cell = &self.cells[number];
-        let contents: Vec<u32> = match (cell.form, cell.version) {
-            (Form::Value | Form::Sequence, _) => return self.numbers[cell.slots[0] as usize],
-            (_, Some(version)) => return version,
-            (Form::Set, _) => cell.present.clone(),
-            (Form::Dict, _) => {
-                cell.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect()
-            }
-            (Form::Table, _) => (0..cell.entries.len())
-                .map(|position| self.version(Read::Cell(self.cells[number].entries[position].1)))
+        let contents: SmallVec<[u32; 32]> = match cell.form {
+            Form::Set => cell.present.as_slice().into(),
+            Form::Dict => cell.present.iter().flat_map(|&slot| [slot, self.numbers[slot as usize]]).collect(),
+            _ => (0..cell.entries.len())
+                .map(|position| self.version(self.cells[number].entries[position].1))
                 .collect(),
         };
-        let next = self.versions.len() as u32;
-        *self.cells[number].version.insert(*self.versions.entry(contents.into()).or_insert(next))
+        let version = self.versions.get(contents.as_slice()).copied().unwrap_or_else(|| {
+            let next = self.versions.len() as u32;
+            self.versions.insert(contents.as_slice().into(), next);
+            next
+        });
+        *self.cells[number].version.insert(version)
     }
 
     /// Frees the numbers of versions. No run may be in progress.
     pub fn forget_versions(&mut self) {
         self.versions = FastMap::default();
+        self.helpers.clear();
         self.cells.iter_mut().for_each(|cell| cell.version = None);
         let thawed = self.objects.thawed.iter_mut().chain(&mut self.other_objects.thawed);
         thawed.for_each(|thawed| thawed.version = None);
@@ -187,15 +197,15 @@ impl DirectState {
 
     /// Returns the object that a variable holds.
     pub fn read<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
-        let (cell, thawed) = (&mut self.cells[number as usize], &mut self.objects.thawed[number as usize]);
+        self.note_read(number);
+        let (cell, thawed) = (&self.cells[number as usize], &mut self.objects.thawed[number as usize]);
         if let Some(current) = &mut thawed.current {
             // An assigned set must iterate in canonical order too.
-            if cell.form == Form::Set && current.bind(py).is_exact_instance_of::<PySet>() {
+            if cell.form == Form::Set && thawed.is_assigned && is_unsorted_set(current.bind(py), cell) {
                 *current = cell.handle.call_method1(py, intern!(py, "wrap_set"), (&*current,))?;
             }
             return Ok(current.bind(py).clone());
         }
-        self.note_read(number);
         let object = self.thaw(py, number)?;
         let thawed = &mut self.objects.thawed[number as usize];
         (thawed.current, thawed.is_read) = (Some(object.clone().unbind()), true);
@@ -203,12 +213,27 @@ impl DirectState {
         Ok(object)
     }
 
-    fn note_read(&mut self, number: u32) {
-        let cell = &mut self.cells[number as usize];
-        if let Some(reads) = self.reads.as_mut().filter(|_| cell.read_in != self.call) {
-            cell.read_in = self.call;
-            reads.push(Read::Cell(number));
+    #[inline]
+    pub fn note_read(&mut self, number: u32) {
+        if self.reads.is_new(number) {
+            let version = self.version(number);
+            self.reads.push(Read::Cell(number), version);
         }
+    }
+
+    /// Returns whether a variable is as it was when the run began.
+    pub fn is_unchanged(&self, py: Python<'_>, number: u32) -> PyResult<bool> {
+        let thawed = &self.objects.thawed;
+        let variable = &thawed[number as usize];
+        if variable.is_assigned || !variable.is_read {
+            return Ok(!variable.is_assigned);
+        }
+        for cell in self.cells[number as usize].entries.iter().map(|(_, entry)| *entry).chain([number]) {
+            if !thawed[cell as usize].snapshots.is_unchanged(py)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
@@ -216,33 +241,37 @@ impl DirectState {
     }
 
     fn thaw<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
-        let version = Some(self.version(Read::Cell(number)));
+        let version = Some(self.version(number));
         let thawed = &mut self.objects.thawed[number as usize];
         if let Some(object) = thawed.object.as_ref().filter(|_| thawed.version == version) {
             return Ok(object.bind(py).clone());
         }
-        let mut thawed = take(thawed);
-        thawed.snapshots.clear();
-        thawed.parts.clear();
-        let object = self.build(py, number, &mut thawed)?;
+        let (mut former, mut thawed) = (take(thawed), take(&mut self.spare));
+        former.parts.reverse(); // they are taken from the end
+        let object = self.build(py, number, &mut former, &mut thawed)?;
+        former.snapshots.clear();
+        former.parts.clear();
+        self.spare = Thawed { snapshots: former.snapshots, parts: former.parts, ..Thawed::default() };
         (thawed.version, thawed.object) = (version, Some(object.clone().unbind()));
         self.objects.thawed[number as usize] = thawed;
         Ok(object)
     }
 
-    /// Creates the object of a cell. `thawed` still has the previous one.
+    /// Creates the object of a cell. It may take parts from `former`, the previous one.
     fn build<'py>(
         &mut self,
         py: Python<'py>,
         number: u32,
+        former: &mut Thawed,
         thawed: &mut Thawed,
     ) -> PyResult<Bound<'py, PyAny>> {
         let cell = &self.cells[number as usize];
         let Some((class, header)) = &cell.empty else {
-            return self.thaw_part(self.value(py, cell.slots[0])?, cell.site, None, thawed);
+            return self.thaw_part(self.value(py, cell.slots[0])?, cell.site, None, former, thawed);
         };
         let (class, site) = (*class, cell.site);
-        let mut children: Vec<_> = header.iter().map(|child| child.bind(py).clone()).collect();
+        let mut children = Vec::with_capacity(64);
+        children.extend(header.iter().map(|child| child.bind(py).clone()));
         match cell.form {
             Form::Table => {
                 for position in 0..cell.entries.len() {
@@ -261,18 +290,18 @@ impl DirectState {
                 }
                 entries.sort_by_key(|(position, ..)| *position);
                 for (_, key, value) in entries {
-                    let value = self.thaw_part(value, site, Some(Step::Key(&key)), thawed)?;
+                    let value = self.thaw_part(value, site, Some(Step::Key(&key)), former, thawed)?;
                     children.extend([key, value]);
                 }
             }
             _ => {
                 let items = self.value(py, cell.slots[0])?.getattr(intern!(py, "items"))?;
                 for item in items.cast::<PyTuple>()? {
-                    children.push(self.thaw_part(item, site, Some(Step::Any), thawed)?);
+                    children.push(self.thaw_part(item, site, Some(Step::Any), former, thawed)?);
                 }
             }
         }
-        let object = match thawed.object.take().map(|object| object.into_bound(py)) {
+        let object = match former.object.take().map(|object| object.into_bound(py)) {
             Some(set) if class.kind == Kind::Set => class.refill(&set, &children).map(|()| set)?,
             _ => class.build(py, &children)?,
         };
@@ -283,14 +312,15 @@ impl DirectState {
             };
             object.setattr(intern!(py, "_order"), order)?;
         }
-        thawed.snapshots.add(&object, class, Some(site), &mut children)?;
+        thawed.snapshots.add_built(&object, class, site, &children)?;
         Ok(object)
     }
 
     /// Returns the slots and the elements or keys of a set or dict, in canonical order.
     fn list_members<'py>(&self, py: Python<'py>, cell: &Cell) -> Vec<(u32, Bound<'py, PyAny>)> {
         let member = |slot: u32| Some((slot, self.slots[slot as usize].member.as_ref()?.bind(py).clone()));
-        let mut members: Vec<_> = cell.present.iter().copied().filter_map(member).collect();
+        let mut members = Vec::with_capacity(cell.present.len());
+        members.extend(cell.present.iter().copied().filter_map(member));
         members.sort_unstable_by_key(|(slot, _)| self.slots[*slot as usize].rank);
         members
     }
@@ -301,14 +331,24 @@ impl DirectState {
         value: Bound<'py, PyAny>,
         site: Site,
         step: Option<Step>,
+        former: &mut Thawed,
         thawed: &mut Thawed,
     ) -> PyResult<Bound<'py, PyAny>> {
         let Ok(packed) = value.cast_exact::<Packed>() else { return Ok(value) };
         let sharing = &mut *self.sharing.try_borrow_mut(value.py())?;
         let (site, first) =
             (step.map_or(Ok(site), |step| sharing.child(site, step))?, thawed.snapshots.all.len());
-        let mut recorder = Recorder { sharing, snapshots: &mut thawed.snapshots, merge: None };
-        let object = packed.get().thaw_at(value.py(), Some((&mut recorder, site)))?;
+        let is_same = |part: &ThawedPart| part.packed.is(&value) && part.site == site;
+        let object = if let Some(index) = former.parts.iter().rev().take(MAX_SKIPPED_PARTS).position(is_same)
+        {
+            let part = former.parts.remove(former.parts.len() - 1 - index);
+            thawed.snapshots.copy_from(value.py(), &former.snapshots, part.snapshots);
+            part.object.into_bound(value.py())
+        } else {
+            let mut recorder =
+                Recorder { sharing, snapshots: &mut thawed.snapshots, merge: None, targets: None };
+            packed.get().thaw_at(value.py(), Some((&mut recorder, site)))?
+        };
         let snapshots = first..thawed.snapshots.all.len();
         thawed.parts.push(ThawedPart {
             object: object.clone().unbind(),
@@ -359,6 +399,7 @@ impl DirectState {
                 }
                 if is_outdated {
                     cell.object = None;
+                    cell.parts.clear();
                     thawed[number as usize].version = None;
                 } else {
                     cell.snapshots.restore(py, stack)?;
@@ -427,8 +468,9 @@ impl DirectState {
             objects: Objects::default(),
             other_objects: Objects::default(),
             buffers: Buffers::default(),
-            call: 1,
-            reads: None,
+            spare: Thawed::default(),
+            reads: Reads::default(),
+            helpers: Helpers::default(),
             picks: Vec::new(),
             arities: Vec::new(),
             disabled_class,
@@ -467,9 +509,9 @@ impl DirectState {
             table: None,
             universe: handle.getattr("universe")?.extract()?,
             version: None,
-            read_in: 0,
             handle: handle.unbind(),
         });
+        self.reads.add_cell();
         self.objects.thawed.push(Thawed::default());
         self.other_objects.thawed.push(Thawed::default());
         Ok(number)
@@ -525,12 +567,14 @@ impl DirectState {
         if thawed.current.as_ref().is_some_and(|current| current.is(&value)) && thawed.is_assigned {
             return Ok(());
         }
-        if let Cell { empty: Some((expected, _)), handle, .. } = &self.cells[cell as usize] {
-            if !value.get_type().is(&expected.built) && !value.is_exact_instance_of::<PySet>() {
+        if let Cell { empty: Some((expected, _)), handle, site, .. } = &self.cells[cell as usize] {
+            if !Class::of(&value)?.built.is(&expected.built) {
                 value = handle.bind(py).call_method1(intern!(py, "convert"), (value,))?;
             }
-            let class = Class::of(&value)?;
-            if class.is_mutable() && !thawed.object.as_ref().is_some_and(|own| own.is(&value)) {
+            let (class, sharing) = (Class::of(&value)?, &mut *self.sharing.try_borrow_mut(py)?);
+            if let Some(origin) = sharing.globals.find_listed(&value) {
+                sharing.note_move(origin, *site); // Python then checks it for changes
+            } else if class.is_mutable() && !thawed.object.as_ref().is_some_and(|own| own.is(&value)) {
                 self.objects.borrowed.add(&value, class, None, &mut Vec::new())?;
             }
         }
@@ -551,15 +595,13 @@ impl DirectState {
     /// Returns the value of a slot that belongs to no cell.
     #[pyo3(signature = (slot, /))]
     fn read_slot<'py>(&mut self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
-        if let Some(reads) = self.reads.as_mut().filter(|reads| !reads.contains(&Read::Slot(slot))) {
-            reads.push(Read::Slot(slot));
-        }
+        self.reads.push_once(Read::Slot(slot), self.numbers[slot as usize]);
         self.value(py, slot)
     }
 
     /// Notes that the run has read something that `reads` cannot express.
     fn note_other_read(&mut self) {
-        self.reads = None;
+        self.reads.scope.has_other_reads = true;
     }
 
     /// Returns the option that the next pick selects.
@@ -609,6 +651,7 @@ impl DirectState {
             thawed.snapshots.traverse(&visit)?;
         }
         self.slots.iter().try_for_each(|slot| slot.traverse(&visit))?;
+        self.helpers.traverse(&visit)?;
         self.parts.traverse(&visit)
     }
 
@@ -616,6 +659,6 @@ impl DirectState {
         self.by_variable.clear();
         self.slots.clear();
         self.cells.clear();
-        (self.objects, self.other_objects) = Default::default();
+        (self.objects, self.other_objects, self.helpers) = Default::default();
     }
 }

@@ -3,9 +3,10 @@
 //! The *children* of an object are a flat list of what it holds:
 //!
 //! ```text
-//! list, tuple, set   the items
+//! list, tuple, set   the items; so does a bytearray
 //! deque              maxlen, and the items
 //! dict               key, value, key, value, ...; a defaultdict has its factory first
+//! SimpleNamespace    name, value, name, value, ...
 //! record             the value of each declared field, and then name, value, ... of other attributes
 //! ```
 //!
@@ -76,12 +77,14 @@ pub enum Kind {
     FrozenSet,
     FrozenRecord,
     List,
+    ByteArray,
     Deque,
     Set,
     /// A dict or a Counter.
     Dict,
     DefaultDict,
     OrderedDict,
+    Namespace,
     Record,
 }
 
@@ -96,8 +99,6 @@ pub struct Class {
     caches: Vec<Py<PyString>>,
     /// Whether the user has declared one of them.
     pub has_own_caches: bool,
-    /// Whether it is that of a model's read-only constants.
-    pub is_constant: bool,
     _described: Py<PyAny>,
 }
 
@@ -131,6 +132,8 @@ impl Class {
             "frozenset" => Kind::FrozenSet,
             "frozen record" => Kind::FrozenRecord,
             "list" => Kind::List,
+            "bytearray" => Kind::ByteArray,
+            "SimpleNamespace" => Kind::Namespace,
             "deque" => Kind::Deque,
             "set" => Kind::Set,
             "dict" => Kind::Dict,
@@ -139,17 +142,8 @@ impl Class {
             "record" => Kind::Record,
             _ => return Err(PyValueError::new_err(format!("there is no kind of class called {kind:?}"))),
         };
-        let (is_constant, _described) = (class.hasattr("_builtin_class")?, class.clone().unbind());
-        Ok(Box::leak(Box::new(Class {
-            kind,
-            built,
-            fields,
-            has_dict,
-            caches,
-            has_own_caches,
-            is_constant,
-            _described,
-        })))
+        let _described = class.clone().unbind();
+        Ok(Box::leak(Box::new(Class { kind, built, fields, has_dict, caches, has_own_caches, _described })))
     }
 
     pub fn is_mutable(&self) -> bool {
@@ -162,7 +156,7 @@ impl Class {
     /// Returns the position of the first child that is a key or a name, if the class has such children.
     pub fn first_key(&self) -> Option<usize> {
         match self.kind {
-            Kind::Dict | Kind::OrderedDict => Some(0),
+            Kind::Dict | Kind::OrderedDict | Kind::Namespace => Some(0),
             Kind::DefaultDict => Some(1),
             Kind::Record | Kind::FrozenRecord => Some(self.fields.len()),
             _ => None,
@@ -181,8 +175,10 @@ impl Class {
             Kind::Tuple => children.extend(object.cast::<PyTuple>()?.iter()),
             Kind::Set => sorted_set::list_unsorted(object, children)?,
             Kind::FrozenSet => children.extend(object.cast::<PyFrozenSet>()?.iter()),
-            Kind::Deque => {
-                children.push(object.getattr(intern!(py, "maxlen"))?);
+            Kind::Deque | Kind::ByteArray => {
+                if self.kind == Kind::Deque {
+                    children.push(object.getattr(intern!(py, "maxlen"))?);
+                }
                 for item in object.try_iter()? {
                     children.push(item?);
                 }
@@ -202,10 +198,41 @@ impl Class {
                     children.extend([key, value]);
                 }
             }
-            Kind::Record | Kind::FrozenRecord => self.list_attributes(object, children)?,
+            Kind::Record | Kind::FrozenRecord | Kind::Namespace => self.list_attributes(object, children)?,
             Kind::Identity | Kind::Leaf | Kind::Proxy => {}
         }
         Ok(())
+    }
+
+    /// Returns true if an object has these very children. It is quick, and may return false although it has.
+    pub fn surely_has(&self, object: &Bound<PyAny>, children: &[Py<PyAny>]) -> PyResult<bool> {
+        let (pointer, mut expected) = (object.as_ptr(), children.iter().map(Py::as_ptr));
+        // SAFETY: the kind gives the built-in base class of the object, and no Python code runs meanwhile.
+        Ok(unsafe {
+            match self.kind {
+                Kind::List => {
+                    ffi::PyList_Size(pointer) as usize == children.len()
+                        && (0..)
+                            .zip(expected)
+                            .all(|(index, item)| ffi::PyList_GetItem(pointer, index) == item)
+                }
+                Kind::Set => {
+                    ffi::PySet_Size(pointer) as usize == children.len()
+                        && (children.is_empty()
+                            || sorted_set::iterate_unsorted(object)?
+                                .all(|member| Some(member.as_ptr()) == expected.next()))
+                }
+                Kind::Dict => has_entries(pointer, children.chunks_exact(2).map(|pair| (&pair[0], &pair[1]))),
+                Kind::Record if children.len() == self.fields.len() => {
+                    let names = self.fields.iter().map(|(name, _)| name.as_any());
+                    !self.fields.iter().any(|(_, is_slot)| *is_slot)
+                        && self
+                            .attributes(object)?
+                            .is_some_and(|dict| has_entries(dict.as_ptr(), names.zip(children)))
+                }
+                _ => false,
+            }
+        })
     }
 
     /// Returns an object's `__dict__`, without running any code of its class.
@@ -262,6 +289,8 @@ impl Class {
                     base.call_method1(intern!(py, "__new__"), (class, tuple))
                 };
             }
+            Kind::ByteArray => return class.call1((PyTuple::new(py, children)?,)),
+            Kind::Set => sorted_set::create_empty(class)?,
             Kind::Deque => return class.call1((PyTuple::new(py, &children[1..])?, &children[0])),
             Kind::Record | Kind::FrozenRecord => {
                 py.get_type::<PyAny>().call_method1(intern!(py, "__new__"), (class,))?
@@ -299,16 +328,20 @@ impl Class {
     /// Replaces the children of a container.
     pub fn refill<'py>(&self, object: &Bound<'py, PyAny>, children: &[Bound<'py, PyAny>]) -> PyResult<()> {
         let py = object.py();
+        if self.kind == Kind::Dict && replace_values(object.cast()?, children)? {
+            return Ok(());
+        }
         match self.kind {
             Kind::List => {
                 object.cast::<PyList>()?.set_slice(0, usize::MAX, PyList::new(py, children)?.as_any())
             }
             Kind::Set => sorted_set::refill(object.cast()?, children),
-            Kind::Deque => {
+            Kind::Deque | Kind::ByteArray => {
+                let items = &children[usize::from(self.kind == Kind::Deque)..];
                 object.call_method0(intern!(py, "clear"))?;
-                object.call_method1(intern!(py, "extend"), (PyTuple::new(py, &children[1..])?,)).map(drop)
+                object.call_method1(intern!(py, "extend"), (PyTuple::new(py, items)?,)).map(drop)
             }
-            Kind::Record => {
+            Kind::Record | Kind::Namespace => {
                 self.attributes(object)?.inspect(|dict| dict.clear());
                 self.fill(object, children)
             }
@@ -318,6 +351,49 @@ impl Class {
             }
         }
     }
+}
+
+/// Gives a dict these keys and values, if it has these very keys already. Otherwise it may change some values.
+fn replace_values<'py>(dict: &Bound<'py, PyDict>, children: &[Bound<'py, PyAny>]) -> PyResult<bool> {
+    if 2 * dict.len() != children.len() {
+        return Ok(false);
+    }
+    for ((key, value), wanted) in dict.iter().zip(children.chunks_exact(2)) {
+        if !key.is(&wanted[0]) {
+            return Ok(false);
+        }
+        if !value.is(&wanted[1]) {
+            dict.set_item(key, &wanted[1])?;
+        }
+    }
+    Ok(true)
+}
+
+/// Returns whether a dict has these very keys and values, in this order. `dict` must be a valid dict.
+unsafe fn has_entries<'a>(
+    dict: *mut ffi::PyObject,
+    mut entries: impl ExactSizeIterator<Item = (&'a Py<PyAny>, &'a Py<PyAny>)>,
+) -> bool {
+    let (mut position, mut key, mut value) = (0, std::ptr::null_mut(), std::ptr::null_mut());
+    unsafe {
+        ffi::PyDict_Size(dict) as usize == entries.len()
+            && entries.all(|expected| {
+                ffi::PyDict_Next(dict, &mut position, &mut key, &mut value);
+                (key, value) == (expected.0.as_ptr(), expected.1.as_ptr())
+            })
+    }
+}
+
+/// Removes the objects with which two lists both begin, and those with which they both end.
+pub fn strip_common<'a, A: AsRef<Py<PyAny>>, B: AsRef<Py<PyAny>>>(
+    first: &'a [A],
+    second: &'a [B],
+) -> (&'a [A], &'a [B]) {
+    let is_same = |(a, b): &(&A, &B)| a.as_ref().is(b.as_ref());
+    let start = first.iter().zip(second).take_while(is_same).count();
+    let (first, second) = (&first[start..], &second[start..]);
+    let end = first.iter().rev().zip(second.iter().rev()).take_while(is_same).count();
+    (&first[..first.len() - end], &second[..second.len() - end])
 }
 
 /// Assigns an attribute of `__slots__`, also of a frozen object. `None` removes it, if it is there.

@@ -12,15 +12,16 @@
 
 use std::ops::Range;
 
-use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyBytes, PyFloat, PyInt, PyString};
+use pyo3::{PyTraverseError, PyVisit, intern};
+use smallvec::SmallVec;
 
 use super::InvalidValue;
 use super::classes::{Class, Kind, hooks};
 use super::heap::Holders;
 use super::packed::{Instruction, Packed};
-use super::sharing::{Mark, Sharing, Site, Step};
+use super::sharing::{Sharing, Site, Step};
 use crate::util::hashing::FastMap;
 use crate::util::varint::write_varint;
 
@@ -28,6 +29,10 @@ const MAX_DEPTH: usize = 100;
 
 /// The limit for one value. A list that holds another one twice doubles in size with each level.
 const MAX_CONTAINERS: usize = 1_000_000;
+
+const RECENT_BITS: u32 = 12;
+/// Such a short key has fewer than half of `MAX_DEPTH` levels.
+const MAX_CACHED_KEY: usize = 256;
 
 #[derive(Clone, Copy)]
 enum Tag {
@@ -63,6 +68,8 @@ pub struct Encoder {
     numbers: Option<FastMap<usize, u32>>,
     /// The containers so far, each after its children.
     containers: Vec<Py<PyAny>>,
+    /// A direct-mapped cache of the keys of immutable tuples and records. It is empty if it is not used.
+    recent: Vec<Option<(Py<PyAny>, Vec<u8>)>>,
 }
 
 /// Returns how the child at `position` is reached.
@@ -83,6 +90,15 @@ pub fn step_to<'a, 'py>(
 }
 
 impl Encoder {
+    /// Returns an encoder for many objects with common parts.
+    pub fn with_cache() -> Encoder {
+        Encoder { recent: (0..1 << RECENT_BITS).map(|_| None).collect(), ..Encoder::default() }
+    }
+
+    pub fn traverse(&self, visit: &PyVisit) -> Result<(), PyTraverseError> {
+        self.recent.iter().flatten().try_for_each(|(object, _)| visit.call(object))
+    }
+
     /// Computes the key of an object. Returns whether a state cannot hold the object itself, because it has a
     /// container or a proxy.
     pub fn encode(
@@ -97,7 +113,12 @@ impl Encoder {
         if self.append_scalar(object)? {
             return Ok(false);
         }
-        self.append(object, observed, &mut Vec::with_capacity(32), 0)
+        self.append(object, observed, &mut Vec::new(), 0)
+    }
+
+    /// Returns whether the last object has no parts, like a number or a node.
+    pub fn is_scalar(&self) -> bool {
+        self.key[0] < Tag::Leaf as u8
     }
 
     /// Returns the value that a state stores for the last object, if `encode` has returned true.
@@ -167,7 +188,17 @@ impl Encoder {
         stack: &mut Vec<Bound<'py, PyAny>>,
         depth: usize,
     ) -> PyResult<bool> {
-        let (py, class) = (object.py(), Class::of(object)?);
+        let line = (object.as_ptr() as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - RECENT_BITS);
+        let line = Some(line as usize)
+            .filter(|&line| line < self.recent.len() && depth < MAX_DEPTH / 2 && !self.is_in_leaf);
+        if let Some((_, key)) =
+            line.and_then(|line| self.recent[line].as_ref()).filter(|(known, _)| known.is(object))
+        {
+            self.key.extend_from_slice(key);
+            self.instructions.push(Instruction::Keep(object.clone().unbind()));
+            return Ok(false);
+        }
+        let (py, class, start) = (object.py(), Class::of(object)?, self.key.len());
         match class.kind {
             Kind::Leaf if !self.is_in_leaf => {
                 let (identity, length) =
@@ -189,7 +220,16 @@ impl Encoder {
                 };
                 return Ok(true);
             }
-            _ => return self.append_compound(object, object, class, observed, stack, depth),
+            _ => {
+                let is_mutable = self.append_compound(object, object, class, observed, stack, depth)?;
+                if let Some(line) = line.filter(|_| !is_mutable && self.key.len() - start <= MAX_CACHED_KEY) {
+                    let mut key = self.recent[line].take().map(|(_, key)| key).unwrap_or_default();
+                    key.clear();
+                    key.extend_from_slice(&self.key[start..]);
+                    self.recent[line] = Some((object.clone().unbind(), key));
+                }
+                return Ok(is_mutable);
+            }
         }
         self.instructions.push(Instruction::Keep(object.clone().unbind()));
         Ok(false)
@@ -213,9 +253,10 @@ impl Encoder {
         }
         self.check_limits(depth)?;
         if let Some((observer, site)) = observed.as_mut().filter(|_| class.is_mutable()) {
-            observer.holders.note_held(identity, *site, Mark::Global, observer.sharing);
+            observer.holders.note_held(identity, *site, observer.sharing);
         }
         let (first, length) = (stack.len(), self.instructions.len());
+        stack.reserve(32);
         class.list_children(object, stack)?;
         let count = stack.len() - first;
         self.start(Tag::Object, class.built.as_ptr() as u64);
@@ -223,7 +264,7 @@ impl Encoder {
         self.instructions.push(Instruction::Build(class, count as u32));
 
         let unordered = self.find_unordered(class, count);
-        let (mut starts, mut is_mutable) = (Vec::new(), class.is_mutable());
+        let (mut starts, mut is_mutable) = (SmallVec::<[usize; 8]>::new(), class.is_mutable());
         for position in 0..count {
             if unordered.is_some_and(|(from, stride)| position >= from && (position - from) % stride == 0) {
                 starts.push(self.key.len());
@@ -295,7 +336,8 @@ impl Encoder {
         let Some(&first) = starts.first() else { return };
         let end = self.key.len();
         let ends = starts[1..].iter().copied().chain([end]);
-        let mut parts: Vec<Range<usize>> = starts.iter().zip(ends).map(|(&start, end)| start..end).collect();
+        let mut parts: SmallVec<[Range<usize>; 8]> =
+            starts.iter().zip(ends).map(|(&start, end)| start..end).collect();
         parts.sort_unstable_by_key(|part| &self.key[part.clone()]);
         parts.into_iter().for_each(|part| self.key.extend_from_within(part));
         self.key.drain(first..end);

@@ -1,23 +1,32 @@
-//! Recognises the containers that outlive a run, such as globals and default arguments.
+//! Recognises *globals*: the containers that outlive a run, such as constants and default arguments.
 //!
-//! A container that does not come from the state is usually new. But if two runs store the very same object,
-//! it has existed between them.
+//! Python lists those that it can find. Any other container that does not come from the state is usually new.
+//! But if two runs store the very same object, it has existed between them.
 
 use pyo3::prelude::*;
 use pyo3::{PyTraverseError, PyVisit, ffi};
 
+use super::sharing::Site;
 use crate::util::hashing::FastMap;
 
 const MAX_KEPT: usize = 2048;
 
 #[derive(Default)]
 pub struct Globals {
+    /// The site of each listed container, by its address. Python keeps them alive.
+    pub listed: FastMap<usize, Site>,
+    /// False during set-up, whose repeated runs all stand for one.
+    pub compares_runs: bool,
     runs: u64,
     /// By address: the containers that recent runs have stored, each with the number of its run.
     stored: FastMap<usize, (Py<PyAny>, u64)>,
 }
 
 impl Globals {
+    pub fn find_listed(&self, object: &Bound<PyAny>) -> Option<Site> {
+        self.listed.get(&(object.as_ptr() as usize)).copied()
+    }
+
     /// Returns the number of a new run.
     pub fn begin_run(&mut self) -> u64 {
         if self.stored.len() > MAX_KEPT {

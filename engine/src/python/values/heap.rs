@@ -6,12 +6,13 @@
 use std::ops::Range;
 
 use pyo3::prelude::*;
+use pyo3::types::PyDict;
 use pyo3::{PyTraverseError, PyVisit};
 
 use super::classes::{Class, Kind};
 use super::encoder::{Encoder, Observer};
 use super::packed::{Packed, Recorder};
-use super::sharing::{Mark, Sharing, Site};
+use super::sharing::{Mark, Sharing, Site, Step};
 use crate::util::hashing::FastMap;
 
 pub struct Snapshot {
@@ -32,6 +33,35 @@ pub enum Change {
     /// It has only added keys to defaultdicts, which reading does.
     Defaults,
     Any,
+}
+
+impl Snapshot {
+    /// `children` are those of all snapshots.
+    fn compare<'py>(
+        &self,
+        py: Python<'py>,
+        children: &[Py<PyAny>],
+        stack: &mut Vec<Bound<'py, PyAny>>,
+    ) -> PyResult<Change> {
+        let (object, before, first) = (self.object.bind(py), &children[self.children.clone()], stack.len());
+        if self.class.surely_has(object, before)? {
+            return Ok(Change::None);
+        }
+        if matches!(self.class.kind, Kind::List | Kind::Set | Kind::Dict) {
+            return Ok(Change::Any); // for these, that test is exact
+        }
+        self.class.list_children(object, stack)?;
+        let now = &stack[first..];
+        let is_extended =
+            now.len() >= before.len() && now.iter().zip(before).all(|(now, before)| now.is(before));
+        let change = match (is_extended, now.len() > before.len()) {
+            (true, false) => Change::None,
+            (true, true) if self.class.kind == Kind::DefaultDict => Change::Defaults,
+            _ => Change::Any,
+        };
+        stack.truncate(first);
+        Ok(change)
+    }
 }
 
 #[derive(Default)]
@@ -57,6 +87,49 @@ impl Snapshots {
         Ok(())
     }
 
+    /// Like `add`, for a container that was just built from these children.
+    pub fn add_built<'py>(
+        &mut self,
+        object: &Bound<'py, PyAny>,
+        class: &'static Class,
+        site: Site,
+        children: &[Bound<'py, PyAny>],
+    ) -> PyResult<()> {
+        if !matches!(class.kind, Kind::List | Kind::Dict | Kind::Record) {
+            return self.add(object, class, Some(site), &mut Vec::with_capacity(children.len()));
+        }
+        let start = self.children.len();
+        self.children.extend(children.iter().map(|child| child.clone().unbind()));
+        let (object, children) = (object.clone().unbind(), start..self.children.len());
+        self.all.push(Snapshot { object, class, site: Some(site), children, is_changed: false });
+        Ok(())
+    }
+
+    /// Appends some snapshots of unchanged containers from another list.
+    pub fn copy_from(&mut self, py: Python<'_>, other: &Snapshots, range: Range<usize>) {
+        for snapshot in &other.all[range] {
+            let start = self.children.len();
+            self.children
+                .extend(other.children[snapshot.children.clone()].iter().map(|child| child.clone_ref(py)));
+            let (object, children) = (snapshot.object.clone_ref(py), start..self.children.len());
+            self.all.push(Snapshot { object, children, ..*snapshot });
+        }
+    }
+
+    /// Returns the children that a snapshot has.
+    pub fn list_children(&self, index: usize) -> &[Py<PyAny>] {
+        &self.children[self.all[index].children.clone()]
+    }
+
+    pub fn is_unchanged(&self, py: Python<'_>) -> PyResult<bool> {
+        for snapshot in &self.all {
+            if snapshot.compare(py, &self.children, &mut Vec::new())? != Change::None {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Compares each container with its snapshot, and reports the sites of those that differ.
     pub fn compare<'py>(
         &mut self,
@@ -64,21 +137,16 @@ impl Snapshots {
         sharing: &mut Sharing,
         stack: &mut Vec<Bound<'py, PyAny>>,
     ) -> PyResult<Change> {
-        let (first, mut change) = (stack.len(), Change::None);
+        let mut total = Change::None;
         for snapshot in &mut self.all {
-            snapshot.class.list_children(snapshot.object.bind(py), stack)?;
-            let (now, before) = (&stack[first..], &self.children[snapshot.children.clone()]);
-            let is_extended =
-                now.len() >= before.len() && now.iter().zip(before).all(|(now, before)| now.is(before));
-            snapshot.is_changed = !is_extended || now.len() > before.len();
-            if snapshot.is_changed {
-                let has_defaults = is_extended && snapshot.class.kind == Kind::DefaultDict;
-                change = change.max(if has_defaults { Change::Defaults } else { Change::Any });
-                snapshot.site.inspect(|&site| sharing.note_changed(site));
+            let change = snapshot.compare(py, &self.children, stack)?;
+            snapshot.is_changed = change != Change::None;
+            if let Some(site) = snapshot.site.filter(|_| snapshot.is_changed) {
+                sharing.note_changed(site);
             }
-            stack.truncate(first);
+            total = total.max(change);
         }
-        Ok(change)
+        Ok(total)
     }
 
     /// Undoes the changes that `compare` has found.
@@ -87,6 +155,7 @@ impl Snapshots {
         for snapshot in self.all.iter_mut().filter(|snapshot| snapshot.is_changed) {
             let (object, children) =
                 (snapshot.object.bind(py), &mut self.children[snapshot.children.clone()]);
+            stack.reserve(children.len());
             stack.extend(children.iter().map(|child| child.bind(py).clone()));
             snapshot.class.refill(object, &stack[first..])?;
             stack.truncate(first);
@@ -133,17 +202,16 @@ impl Holders {
         self.holdings.entry(object.as_ptr() as usize).or_default().before = site;
     }
 
-    /// Notes that the next state has a container at this site, which gets `mark` if that is a global.
-    pub fn note_held(&mut self, object: &Bound<PyAny>, site: Site, mark: Mark, sharing: &mut Sharing) {
+    /// Notes that the next state has a container at this site.
+    pub fn note_held(&mut self, object: &Bound<PyAny>, site: Site, sharing: &mut Sharing) {
         let new = || Holding { _object: Some(object.clone().unbind()), ..Holding::default() };
         let holding = self.holdings.entry(object.as_ptr() as usize).or_insert_with(new);
-        if let Some(before) = holding.before {
+        if let Some(before) = holding.before.or_else(|| sharing.globals.find_listed(object)) {
             sharing.note_move(before, site);
-        } else if let Some(globals) = &mut sharing.globals {
-            let run = *self.run.get_or_insert_with(|| globals.begin_run());
-            // A constant of the model is read-only, so storing it means storing a copy.
-            if globals.note_stored(object, run) && Class::of(object).is_ok_and(|class| !class.is_constant) {
-                sharing.note_mark(site, mark);
+        } else if sharing.globals.compares_runs {
+            let run = *self.run.get_or_insert_with(|| sharing.globals.begin_run());
+            if sharing.globals.note_stored(object, run) {
+                sharing.note_mark(site, Mark::Global);
             }
         }
         if let Some(other) = holding.after.replace(site) {
@@ -192,15 +260,31 @@ impl Heap {
         Heap { sharing, merge, snapshots, noted: 0, proxies, holders }
     }
 
-    /// Returns a new copy of a value that the state has at this site.
-    #[pyo3(signature = (packed, site, /))]
-    fn thaw<'py>(&mut self, packed: &Bound<'py, Packed>, site: Site) -> PyResult<Bound<'py, PyAny>> {
+    /// Returns a new copy of a value that the state has at this site. `targets` is as in `Recorder`.
+    #[pyo3(signature = (packed, site, targets = None, /))]
+    fn thaw<'py>(
+        &mut self,
+        packed: &Bound<'py, Packed>,
+        site: Site,
+        targets: Option<&Bound<'py, PyDict>>,
+    ) -> PyResult<Bound<'py, PyAny>> {
         let py = packed.py();
         let (sharing, merge) =
             (&mut *self.sharing.try_borrow_mut(py)?, self.merge.as_ref().map(|merge| merge.bind(py)));
-        packed
-            .get()
-            .thaw_at(py, Some((&mut Recorder { sharing, snapshots: &mut self.snapshots, merge }, site)))
+        let mut recorder = Recorder { sharing, snapshots: &mut self.snapshots, merge, targets };
+        packed.get().thaw_at(py, Some((&mut recorder, site)))
+    }
+
+    /// Thaws the packed values of a dict at this site, in place. Returns their number.
+    #[pyo3(signature = (entries, site, /))]
+    fn thaw_entries(&mut self, entries: &Bound<PyDict>, site: Site) -> PyResult<usize> {
+        let packed: Vec<_> =
+            entries.iter().filter(|(_, value)| value.is_exact_instance_of::<Packed>()).collect();
+        for (key, value) in &packed {
+            let site = self.sharing.try_borrow_mut(key.py())?.child(site, Step::Key(key))?;
+            entries.as_any().set_item(key, self.thaw(value.cast_exact()?, site, None)?)?;
+        }
+        Ok(packed.len())
     }
 
     /// Notes that a container or proxy, which the caller has created, stands for the one at this site.
@@ -221,16 +305,16 @@ impl Heap {
         Ok(self.snapshots.compare(py, &mut *self.sharing.try_borrow_mut(py)?, &mut Vec::new())? as u8)
     }
 
+    /// Undoes the changes that `compare` has found.
+    fn restore(&mut self, py: Python<'_>) -> PyResult<()> {
+        self.snapshots.restore(py, &mut Vec::new())
+    }
+
     /// Notes that the next state has a container or proxy at this site, but not what is in it.
     #[pyo3(signature = (object, site, /))]
     fn hold(&mut self, object: &Bound<PyAny>, site: Site) -> PyResult<()> {
         self.note_origins();
-        self.holders.note_held(
-            object,
-            site,
-            Mark::AssignedGlobal,
-            &mut *self.sharing.try_borrow_mut(object.py())?,
-        );
+        self.holders.note_held(object, site, &mut *self.sharing.try_borrow_mut(object.py())?);
         Ok(())
     }
 

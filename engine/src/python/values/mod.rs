@@ -14,6 +14,7 @@
 //! * `classes` reads and builds the objects of each class.
 //! * `encoder` freezes an object, and `packed` thaws it.
 //! * `heap` keeps track of the containers of one run of a method, for `sharing`.
+//! * `globals` recognises the containers that outlive a run.
 //! * `sorted_set` is the class of thawed sets, which iterate in the same order in every process.
 
 pub mod classes;
@@ -36,6 +37,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("SortedSetBase", sorted_set::create(module.py())?)?;
     module.add("InvalidValue", module.py().get_type::<InvalidValue>())?;
     module.add_function(wrap_pyfunction!(classes::configure_codec, module)?)?;
+    module.add_function(wrap_pyfunction!(sorted_set::use_builtin_sets, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::freeze, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::encode_key, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::list_containers, module)?)

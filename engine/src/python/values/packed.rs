@@ -4,7 +4,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
+use pyo3::types::{PyBytes, PyDict};
 use pyo3::{PyTraverseError, PyVisit};
 
 use super::classes::Class;
@@ -40,6 +40,8 @@ pub struct Recorder<'a, 'py> {
     pub snapshots: &'a mut Snapshots,
     /// Called with each container at a site that may be shared. It returns the object to use instead.
     pub merge: Option<&'a Bound<'py, PyAny>>,
+    /// Existing containers to fill instead of new ones, by their numbers as in `Instruction::Repeat`.
+    pub targets: Option<&'a Bound<'py, PyDict>>,
 }
 
 struct Builder<'a, 'py> {
@@ -78,17 +80,22 @@ impl<'py> Builder<'_, 'py> {
             let child = self.build(recorded)?;
             self.stack.push(child);
         }
-        let mut object = class.build(self.py, &self.stack[first..])?;
-        self.stack.truncate(first);
+        let targets =
+            recorded.as_ref().and_then(|(recorder, _)| recorder.targets).filter(|_| class.is_mutable());
+        let mut object = match targets.map_or(Ok(None), |targets| targets.get_item(self.containers.len()))? {
+            Some(target) => class.refill(&target, &self.stack[first..]).map(|()| target)?,
+            None => class.build(self.py, &self.stack[first..])?,
+        };
         if class.is_mutable() {
             self.containers.push(object.clone());
             if let Some((recorder, site)) = recorded {
-                recorder.snapshots.add(&object, class, Some(site), &mut self.stack)?;
+                recorder.snapshots.add_built(&object, class, site, &self.stack[first..])?;
                 if let Some(merge) = recorder.merge.filter(|_| recorder.sharing.may_be_shared(site)) {
                     object = merge.call1((object,))?;
                 }
             }
         }
+        self.stack.truncate(first);
         Ok(object)
     }
 }

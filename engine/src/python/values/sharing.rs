@@ -41,15 +41,13 @@ pub enum Step<'a, 'py> {
 pub enum Mark {
     /// Two sites hold it.
     Shared,
-    /// A step has stored a global, or a default argument, inside a value.
+    /// It is a global; see `globals`.
     Global,
-    /// A step has assigned such a container to a set, list or dict variable.
-    AssignedGlobal,
     /// It is inside a record that may have cached a result.
     Cached,
 }
 
-const MARK_NAMES: [&str; 4] = ["shared", "global", "assigned global", "cached"];
+const MARK_NAMES: [&str; 3] = ["shared", "global", "cached"];
 
 /// The two sites at which a container was shared, or twice the site that has got another mark.
 type Origin = (Site, Site);
@@ -78,8 +76,7 @@ pub struct Sharing {
     moves: FastSet<(Site, Site)>,
     /// By `Mark`: the first site that has it, and is changed.
     conflicts: [Option<Site>; MARK_NAMES.len()],
-    /// `None` during set-up, whose repeated runs all stand for one.
-    pub globals: Option<Globals>,
+    pub globals: Globals,
     /// Whether any container was shared.
     #[pyo3(get)]
     is_used: bool,
@@ -180,9 +177,26 @@ impl Sharing {
         Sharing::default()
     }
 
-    /// Begins to look for globals among the containers that runs store.
+    /// Begins to look for unlisted globals among the containers that runs store.
     fn end_setup(&mut self) {
-        self.globals = Some(Globals::default());
+        self.globals.compares_runs = true;
+    }
+
+    /// Returns the site of a global, which has the mark for that.
+    fn add_global(&mut self, name: &str) -> Site {
+        let site = self.root(name);
+        self.note_mark(site, Mark::Global);
+        site
+    }
+
+    /// Sets the site of each container in a global, by its address.
+    fn list_globals(&mut self, sites: FastMap<usize, Site>) {
+        self.globals.listed = sites;
+    }
+
+    /// Returns whether a container has moved from this site to another.
+    fn has_moves(&self, site: Site) -> bool {
+        !self.sites[site as usize].moves_to.is_empty()
     }
 
     /// Returns a number that grows with each new fact.
@@ -237,11 +251,11 @@ impl Sharing {
     }
 
     fn __traverse__(&self, visit: PyVisit) -> Result<(), PyTraverseError> {
-        self.globals.iter().try_for_each(|globals| globals.traverse(&visit))
+        self.globals.traverse(&visit)
     }
 
     fn __clear__(&mut self) {
-        self.globals = None;
+        self.globals = Globals::default();
     }
 }
 

@@ -2,17 +2,19 @@
 //!
 //! The order of a built-in set of strings differs between processes, and a search must not. Sorting records
 //! is slow, so the Python subclass has an attribute `_order`: a tuple in canonical order, which is used
-//! whenever it has all members.
+//! whenever it has all members. It is empty unless it is assigned.
 
+use std::cell::Cell;
 use std::ffi::c_void;
 use std::ptr::null_mut;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use pyo3::types::{PyInt, PyIterator, PyList, PySet, PyString, PyTuple};
+use pyo3::types::{PyInt, PyList, PySet, PyString, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, ffi, intern};
+use smallvec::SmallVec;
 
-use super::classes::hooks;
+use super::classes::{hooks, strip_common};
 use crate::python::node_base::create_class;
 
 /// Creates the class.
@@ -21,29 +23,51 @@ pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     create_class(c"dscheck._engine.SortedSetBase", &py.get_type::<PySet>(), &slots)
 }
 
-/// Appends the members of a set in the order of its hash table, whatever its class.
-pub fn list_unsorted<'py>(set: &Bound<'py, PyAny>, members: &mut Vec<Bound<'py, PyAny>>) -> PyResult<()> {
-    if set.cast::<PySet>()?.is_empty() {
-        return Ok(());
-    }
+thread_local! {
+    static USES_BUILTIN: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Sets whether this thread thaws sets as instances of `set` itself. Returns the former setting.
+#[pyfunction]
+#[pyo3(signature = (is_on, /))]
+pub fn use_builtin_sets(is_on: bool) -> bool {
+    USES_BUILTIN.replace(is_on)
+}
+
+/// Returns a set for thawing into. `class` is the Python subclass.
+pub fn create_empty<'py>(class: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
+    if USES_BUILTIN.get() { PySet::empty(class.py()).map(Bound::into_any) } else { class.call0() }
+}
+
+/// Iterates over a set in the order of its hash table, whatever its class. It must not change meanwhile.
+pub fn iterate_unsorted<'py>(
+    set: &Bound<'py, PyAny>,
+) -> PyResult<impl Iterator<Item = Bound<'py, PyAny>> + use<'py>> {
+    let (py, size) = (set.py(), set.cast::<PySet>()?.len());
     // SAFETY: `set` has the slot `tp_iter`, which takes any instance and returns a new reference or an error.
     let iterator = unsafe {
         let slot = ffi::PyType_GetSlot(&raw mut ffi::PySet_Type, ffi::Py_tp_iter);
         let iterate = std::mem::transmute::<*mut c_void, ffi::getiterfunc>(slot);
-        Bound::from_owned_ptr_or_err(set.py(), iterate(set.as_ptr()))?
+        Bound::from_owned_ptr_or_err(py, iterate(set.as_ptr()))?
     };
-    for member in iterator.cast_into::<PyIterator>()? {
-        members.push(member?);
+    // SAFETY: the iterator has `size` members, and returns a new reference to each.
+    Ok((0..size).map(move |_| unsafe { Bound::from_owned_ptr(py, ffi::PyIter_Next(iterator.as_ptr())) }))
+}
+
+/// Appends the members of a set in the order of its hash table.
+pub fn list_unsorted<'py>(set: &Bound<'py, PyAny>, members: &mut Vec<Bound<'py, PyAny>>) -> PyResult<()> {
+    if !set.cast::<PySet>()?.is_empty() {
+        members.extend(iterate_unsorted(set)?);
     }
     Ok(())
 }
 
 /// The addresses of some objects, for tests of membership that hash no Python object.
-struct Addresses(Vec<usize>);
+struct Addresses(SmallVec<[usize; 32]>);
 
 impl Addresses {
     fn new(objects: &[Bound<PyAny>]) -> Addresses {
-        let mut addresses: Vec<usize> = objects.iter().map(|object| object.as_ptr() as usize).collect();
+        let mut addresses: SmallVec<_> = objects.iter().map(|object| object.as_ptr() as usize).collect();
         addresses.sort_unstable();
         Addresses(addresses)
     }
@@ -57,7 +81,8 @@ impl Addresses {
 pub fn refill<'py>(set: &Bound<'py, PySet>, members: &[Bound<'py, PyAny>]) -> PyResult<()> {
     let mut old = Vec::new();
     list_unsorted(set, &mut old)?;
-    let (had, wanted) = (Addresses::new(&old), Addresses::new(members));
+    let (old, members) = strip_common(&old, members);
+    let (had, wanted) = (Addresses::new(old), Addresses::new(members));
     for member in old.iter().filter(|member| !wanted.contains(member)) {
         set.discard(member)?;
     }
@@ -70,15 +95,18 @@ fn list_sorted<'py>(set: &Bound<'py, PyAny>) -> PyResult<Vec<Bound<'py, PyAny>>>
     if members.len() < 2 {
         return Ok(members);
     }
-    if let Some(order) = set.getattr_opt(intern!(py, "_order"))? {
-        let present = Addresses::new(&members);
-        let sorted: Vec<_> = order.cast::<PyTuple>()?.iter().filter(|item| present.contains(item)).collect();
+    let order = set.getattr(intern!(py, "_order"))?.cast_into::<PyTuple>()?;
+    if !order.is_empty() {
+        let (present, mut sorted) = (Addresses::new(&members), Vec::with_capacity(members.len()));
+        sorted.extend(order.iter().filter(|item| present.contains(item)));
         if sorted.len() == members.len() {
             return Ok(sorted);
         }
-    } else if members.iter().all(Bound::is_exact_instance_of::<PyString>)
-        || members.iter().all(Bound::is_exact_instance_of::<PyInt>)
-    {
+    } else if members.iter().all(Bound::is_exact_instance_of::<PyString>) {
+        // SAFETY: both are strings, whose comparison cannot fail.
+        members.sort_unstable_by(|a, b| unsafe { ffi::PyUnicode_Compare(a.as_ptr(), b.as_ptr()) }.cmp(&0));
+        return Ok(members);
+    } else if members.iter().all(Bound::is_exact_instance_of::<PyInt>) {
         let list = PyList::new(py, members)?;
         list.sort()?;
         return Ok(list.iter().collect());

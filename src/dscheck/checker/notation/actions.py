@@ -16,7 +16,7 @@ from typing import Any, Literal, TypeVar, overload
 
 from dscheck.checker.notation.conditions import is_met
 from dscheck.checker.notation.marks import mark
-from dscheck.checker.notation.run import Disabled, require_run
+from dscheck.checker.notation.run import Disabled, current_run, require_run
 from dscheck.checker.notation.values import in_order
 from dscheck.common.errors import ModelError
 
@@ -99,7 +99,9 @@ def choose(options: Iterable[T]) -> T:
     Raises:
         ModelError: `options` is a string or not iterable, or the caller is a property.
     """
-    run = require_run("choose(...)")  # the checker's object for the current call, which picks the option
+    run = current_run()  # the checker's object for the current call, which picks the option
+    if run is None or run.cached:
+        run = require_run("choose(...)")
     # A tuple or range is not copied. A range may be huge, since `dscheck follow` can take the choice from a
     # log without trying every option.
     chosen: T

@@ -17,6 +17,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Hashable
 from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
+from types import SimpleNamespace
 from typing import Any, Final, NamedTuple, Self
 
 from dscheck._engine import InvalidValue, Packed, SortedSetBase, configure_codec, freeze
@@ -37,9 +38,8 @@ DICT_CLASSES: Final = (dict, defaultdict, Counter, OrderedDict)
 class SortedSet(SortedSetBase):
     """A thawed set. It iterates in canonical order, since that of a `set` differs between processes."""
 
-    __slots__ = ("_order",)
-    _order: tuple[Any, ...]
-    """If it is set: its possible members, or those that it had when it was thawed, in canonical order."""
+    _order: tuple[Any, ...] = ()
+    """Its possible members, or those that it had when it was thawed, in canonical order; or none."""
 
     def pop(self) -> Any:
         if not self:
@@ -88,9 +88,9 @@ def unpack(value: Any) -> Any:
     return value.thaw() if type(value) is Packed else value
 
 
-def copy_constant(value: Any) -> Any:
-    """Return a mutable copy of a model's read-only list, dict or set, and any other object as it is."""
-    return freeze(value).thaw() if hasattr(type(value), "_builtin_class") else value
+def is_constant(value: object) -> bool:
+    """Return whether an object is one of a model's read-only lists, dicts and sets."""
+    return hasattr(type(value), "_builtin_class")
 
 
 def find_builtin_class(value: object) -> type:
@@ -112,6 +112,7 @@ class _Description(NamedTuple):
 
 _KINDS: Final[dict[type, str]] = {
     **{cls: cls.__name__ for cls in (dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict)},
+    **{cls: cls.__name__ for cls in (bytearray, SimpleNamespace)},
     SortedSet: "set",
     Counter: "dict",
 }
@@ -119,7 +120,7 @@ _KINDS: Final[dict[type, str]] = {
 
 def _describe_class(cls: Any) -> _Description:
     if kind := _KINDS.get(builtin := getattr(cls, "_builtin_class", cls)):
-        return _Description(kind, SortedSet if builtin is set else builtin, [], False, [])
+        return _Description(kind, SortedSet if builtin is set else builtin, [], cls is SimpleNamespace, [])
     kind, info = _find_kind(cls), inspect_type(cls)
     if not kind.endswith("record"):
         return _Description(kind, cls, [], False, [])
@@ -170,8 +171,7 @@ def _resolve_proxy(proxy: Any) -> tuple[object, object]:
 
 
 def _sort_members(members: SortedSet) -> list[Any]:
-    universe = getattr(members, "_order", ())
-    listed = [member for member in universe if member in members]
+    listed = [member for member in members._order if member in members]
     return listed if len(listed) == len(members) else in_order({*members})
 
 

@@ -10,10 +10,11 @@ attribute change, and would reuse outdated results. So in an action:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
+from copy import deepcopy
 from inspect import get_annotations
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
 from dscheck.checker.notation.annotations import is_optional
 from dscheck.checker.notation.marks import mark_of
@@ -84,10 +85,11 @@ def freeze_class_constants(cls: type) -> None:
             setattr(cls, name, constant)
 
 
-def freeze_attributes(owner: object) -> None:
-    """Freeze the containers that set-up left in ordinary attributes."""
+def freeze_attributes(owner: object, kept: Container[str]) -> None:
+    """Freeze the containers that set-up left in ordinary attributes, except those that the states record."""
     for name, value in vars(owner).items():
-        vars(owner)[name] = freeze(value, f"{owner}.{name}")
+        if (label := f"{owner}.{name}") not in kept:
+            vars(owner)[name] = freeze(value, label)
 
 
 def freeze(value: Any, context: str) -> Any:
@@ -111,12 +113,19 @@ def _reject_change(self: object, *_: object, **__: object) -> NoReturn:
     )
 
 
-class ReadOnlyList(list[Any]):
-    """A constant list.
+class _Constant:
+    """A read-only container, whose copies are ordinary ones."""
 
-    Here and in the two classes below, `_builtin_class` is the class to use for a mutable copy.
-    """
+    _builtin_class: ClassVar[type[Any]]
 
+    def __copy__(self) -> Any:
+        return self._builtin_class(self)
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Any:
+        return deepcopy(self._builtin_class(self), memo)
+
+
+class ReadOnlyList(_Constant, list[Any]):
     _builtin_class = list
     append = extend = insert = remove = pop = clear = sort = reverse = _reject_change
     __setitem__ = __delitem__ = __iadd__ = __imul__ = _reject_change
@@ -125,7 +134,7 @@ class ReadOnlyList(list[Any]):
         return type(self), (list(self),)  # by default, unpickling appends the items
 
 
-class ReadOnlyDict(dict[Any, Any]):
+class ReadOnlyDict(_Constant, dict[Any, Any]):
     _builtin_class = dict
     update = pop = popitem = clear = setdefault = _reject_change
     __setitem__ = __delitem__ = __ior__ = _reject_change
@@ -134,7 +143,7 @@ class ReadOnlyDict(dict[Any, Any]):
         return type(self), (dict(self),)
 
 
-class ReadOnlySet(set[Any]):
+class ReadOnlySet(_Constant, set[Any]):
     _builtin_class = set
     add = discard = remove = pop = clear = update = _reject_change
     difference_update = intersection_update = symmetric_difference_update = _reject_change

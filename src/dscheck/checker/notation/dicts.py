@@ -28,8 +28,9 @@ from copy import deepcopy
 from types import FunctionType
 from typing import Any, Self
 
-from dscheck.checker.notation.codec import Proxy, copy_constant, find_builtin_class
+from dscheck.checker.notation.codec import Proxy, find_builtin_class
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
+from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import DEFAULTS_ADDED, UnwrappedContainer
 from dscheck.checker.notation.run import Collection, Place, current_run, require_run
 from dscheck.checker.notation.values import format_value

@@ -139,6 +139,10 @@ class Bindings:
         """For a model that keeps sharing, once it is loaded: the function that prepares its write."""
         self.changes: dict[Layout, int] = {}
         """DEFAULTS_ADDED or CHANGED, for each model whose containers the run has changed or assigned."""
+        self.constants: dict[int, tuple[Any, Any]] = {}
+        """By id: each read-only constant that the method has stored, with its mutable copy."""
+        self.at_end: list[Callable[[], object]] = []
+        """What `restore` has to call."""
         self._changed_proxies: dict[Place | Collection | Target, None] = {}
         self._borrowed: dict[int, BorrowedContainer] = {}
         """The assigned built-in containers, each with its content at its first assignment."""
@@ -253,9 +257,12 @@ class Bindings:
         return held is not self._original.get(target)
 
     def restore(self) -> None:
-        """Undo all changes to the assigned built-in containers."""
+        """Undo all changes to the assigned built-in containers, and to globals."""
         for builtin in self._borrowed.values():
             builtin.restore()
+        self.buffers.clear()  # these refer to the run, and a cycle would wait for the garbage collector
+        while self.at_end:
+            self.at_end.pop()()
 
     def check_sharing(self) -> None:
         """Raise `NeedsPrecision` if a container that may be shared was changed, in this run or another."""

@@ -71,8 +71,8 @@ class Decision(NamedTuple):
 
     label: str
     """The variable or message class, or IDENTITY."""
-    count: int  # type: ignore[assignment]
-    """The number of alternatives. The first is what the search uses."""
+    alternatives: int
+    """Their number. The first is what the search uses."""
 
 
 class Variation:

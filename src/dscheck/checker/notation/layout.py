@@ -30,21 +30,25 @@ Further terms:
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from threading import RLock
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast, get_args
 
-from dscheck._engine import Sharing
+from dscheck._engine import Sharing, use_builtin_sets
 from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import annotation_of, resolve
+from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.global_objects import Globals
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.messages import Message
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.parameters import FaultBudget
 from dscheck.checker.notation.precision import NeedsPrecision, Precision, requested
 from dscheck.checker.notation.quantifiers import enumerate_range, suggest_finite_type, universe
-from dscheck.checker.notation.run import Collection, Place, name_holder
+from dscheck.checker.notation.real_objects import load_links
+from dscheck.checker.notation.run import Collection, Place, Run, name_holder
 from dscheck.checker.notation.tables import DICT_ADVICE
 from dscheck.checker.notation.variables import (
     DictVariable,
@@ -84,6 +88,9 @@ class Layout:
         self.precision = requested.get()
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
+        self.globals = Globals(self)
+        self.has_builtin_sets = "set" in find_named_objects(type(model)).compared_classes
+        """Whether methods get sets of the class `set` itself, which iterate in the order of their hashes."""
         self.links: Place | None = None
         """Holds the variables that share containers; exists only if the precision keeps sharing."""
         self.table_orders: dict[tuple[Any, str], Place] = {}
@@ -188,10 +195,12 @@ class Layout:
             NeedsPrecision: States can record that, but these do not.
             ModelError: They cannot.
         """
+        self.globals.check()
         for reason, first, second, changed in self.sharing.conflicts:
             if reason == "global":
+                self.globals.check(first, changed)
                 raise ModelError(
-                    f"a step stores a global or a default argument in {first}, and {changed} is changed in "
+                    f"steps store one object from outside the state in {first}, and {changed} is changed in "
                     "place, which would change that object too; store a copy, such as deepcopy(...)"
                 )
             if reason == "cached":
@@ -207,11 +216,15 @@ class Layout:
                     Precision(keeps_sharing=True),
                 )
 
-    def describe_copies(self) -> Iterator[str]:
-        """Yield the assumption that a variable gets a copy of a global, if it is changed afterwards."""
-        for reason, variable, _, _ in self.sharing.conflicts:
-            if reason == "assigned global":
-                yield f"{variable} gets a copy of the global that is assigned to it (Python would share it)"
+    def begin_run(self, run: Run) -> None:
+        """Prepare what a method can use without reading a variable. Only real objects need that."""
+        if self.has_builtin_sets:
+            run.bindings.at_end.append(partial(use_builtin_sets, use_builtin_sets(True)))
+        if self.precision.globals:
+            run.bindings.at_end.append(self.globals.lend())
+            # A step may have to read something else first, such as its message. `Declared.call` loads them.
+            if run.is_setup or run.is_read_only(self):
+                load_links(run, self)
 
     def member_place(self, collection: Collection, element: Hashable) -> Place:
         """Return the place of an element or key. In an open set or dict, it is created at the first use.
@@ -229,10 +242,14 @@ class Layout:
             return self._add_member(collection, element)
         if collection.universe is None and not is_sealed:  # equal messages may differ in the order of keys
             # Of 1 and True, a built-in set keeps the one added first. A state does not record that order.
+            is_same_type = type(element) is type(equal.key) and not isinstance(element, tuple)
+            kind = "form" if is_same_type else "type"
+            advice = f"use one {kind} of keys"
+            if collection.empty is None:
+                advice = f"put only one {kind} into the set"
             raise ModelError(
                 f"{collection}: {values.format_value(element)} equals {values.format_value(equal.key)} in "
-                "Python, but has another type; "
-                + ("put only one type into the set" if collection.empty is None else "use one type of keys")
+                f"Python, but has another {kind}; {advice}"
             )
         return equal
 

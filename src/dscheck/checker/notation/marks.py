@@ -27,6 +27,7 @@ from dscheck.checker.notation.codec import unpack
 from dscheck.checker.notation.conditions import describe_value
 from dscheck.checker.notation.members import list_members
 from dscheck.checker.notation.messages import suggest_keywords, unseal
+from dscheck.checker.notation.real_objects import load_links
 from dscheck.checker.notation.run import current_run
 from dscheck.common.errors import ModelError, call_model_method
 from dscheck.common.formatting import with_article
@@ -98,6 +99,8 @@ class Declared:
 
     def call(self, model: object, *args: object) -> object:
         """Call the method in the current run, and return its result."""
+        if (run := current_run()) is not None and run.layout is not None and run.layout.precision.globals:
+            load_links(run, run.layout)  # the method may read a global without reading a variable
         try:
             return call_model_method(self.function, model, *args)
         except TypeError as error:

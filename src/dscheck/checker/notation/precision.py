@@ -8,6 +8,7 @@ caller starts again with the same model at a higher precision:
     the search finds                                       the new precision has
     a method whose result changes with the order of keys   that variable in `ordered`      (key_order.py)
     a change to a container that may be shared             `keeps_sharing`                 (real_objects.py)
+    such a change, if a global shares the container        that global in `globals`        (global_objects.py)
     a function such as `heapq.heappush` on a variable      `has_real_objects`              (real_objects.py)
 
 The precision only grows, so there are few such restarts.
@@ -38,6 +39,8 @@ class Precision(NamedTuple):
     keeps_all_orders: bool = False
     """Whether all dicts keep their order. A table's keys do so only if it is in `ordered`, since most tables
     never change their order; assigning one another order then raises `NeedsPrecision`."""
+    globals: frozenset[str] = frozenset()
+    """The names of the globals whose contents the states record. It needs `keeps_sharing`."""
 
     def keeps_order(self, label: str) -> bool:
         return self.keeps_all_orders or label in self.ordered
@@ -50,6 +53,7 @@ class Precision(NamedTuple):
             self.has_real_objects or other.has_real_objects or keeps_sharing,
             keeps_sharing,
             self.keeps_all_orders or other.keeps_all_orders or keeps_sharing,
+            self.globals | other.globals,
         )
 
 
@@ -81,6 +85,15 @@ def raise_precision(current: Precision, error: NeedsPrecision) -> Precision:
     return precision
 
 
+def repeat_precisely(function: Callable[[Precision], T], precision: Precision) -> T:
+    """Call a function with a precision, and again with a higher one whenever it needs that."""
+    while True:
+        try:
+            return function(precision)
+        except NeedsPrecision as error:
+            precision = raise_precision(precision, error)
+
+
 def with_precision(model: Model, precision: Precision) -> Model:
     """Return an instance of the same model, with the same parameters, that has at least this precision."""
     if (precision := precision.join(model.layout.precision)) == model.layout.precision:
@@ -91,8 +104,6 @@ def with_precision(model: Model, precision: Precision) -> Model:
 
 def call_precisely(function: Callable[[Model], T], model: Model) -> T:
     """Call a function with the model, and again with a more precise instance whenever it needs one."""
-    while True:
-        try:
-            return function(model)
-        except NeedsPrecision as error:
-            model = with_precision(model, raise_precision(model.layout.precision, error))
+    return repeat_precisely(
+        lambda precision: function(with_precision(model, precision)), model.layout.precision
+    )

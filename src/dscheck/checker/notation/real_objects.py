@@ -33,19 +33,24 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, repr=False)
 class Links:
-    """The variables that share containers."""
+    """The variables that share containers, and the kept globals (global_objects.py)."""
 
     variables: tuple[tuple[Any, str], ...]
     """The node, or None for the model, and the name of each."""
     objects: Packed
-    """A tuple with the object of each."""
+    """A tuple with the object of each variable and global, and then with each container of the globals."""
+    globals: tuple[str, ...] = ()
+    positions: tuple[int, ...] = ()
+    """The number of each container of the globals, among all containers in `objects`."""
 
     def __repr__(self) -> str:
         paths: dict[int, list[str]] = {}
-        objects = self.objects.thaw()
-        for (node, name), held in zip(self.variables, objects, strict=True):
-            _collect_paths(held, name if node is None else f"{node}.{name}", paths)
-        return ", ".join(" is ".join(same) for same in paths.values() if len(same) > 1)
+        names = [name if node is None else f"{node}.{name}" for node, name in self.variables]
+        named = list(zip([*names, *self.globals], self.objects.thaw(), strict=False))
+        for name, held in named:
+            _collect_paths(held, name, paths)
+        contents = [f"{name} = {format_value(held)}" for name, held in named[len(names) :]]
+        return ", ".join([*(" is ".join(same) for same in paths.values() if len(same) > 1), *contents])
 
 
 def _collect_paths(value: Any, path: str, paths: dict[int, list[str]]) -> None:
@@ -72,14 +77,14 @@ def _list_children(value: Any) -> Iterator[tuple[str, Any]]:
 def load(run: Run, target: Target, proxy: Any) -> Any:
     """Return a new built-in container with the content of a variable's proxy."""
     container = proxy.to_builtin().copy()
-    if isinstance(container, set):
+    layout = target.owner.layout
+    if isinstance(container, set) and not layout.has_builtin_sets:
         container = SortedSet(members := tuple(iter(proxy)))
         container._order = proxy._collection.universe or members
     elif proxy.is_table:
         for name, entry in container.items():
             if isinstance(entry, Proxy):
                 container[name] = load(run, target._replace(key=name), entry)
-    layout = target.owner.layout
     run.adopt(container, target)
     if run.bindings.merge is not None and layout.sharing.may_be_shared(layout.find_site(target)):
         return run.bindings.merge(container)
@@ -104,12 +109,20 @@ def load_links(run: Run, layout: Layout) -> None:
         return
     owners = [(layout.model if node is None else node, name) for node, name in links.variables]
     targets = tuple(Target(owner, getattr(type(owner), name)) for owner, name in owners)
-    objects = bindings.open_heap(layout).thaw(links.objects, layout.find_tuple_site(targets))
-    for (owner, name), target, held in zip(owners, targets, objects, strict=True):
+    filled = dict(zip(links.positions, _list_kept(layout), strict=True))
+    for container in filled.values():
+        if type(container) is set:
+            container.clear()  # its order of iteration must not depend on its former members
+    objects = bindings.open_heap(layout).thaw(links.objects, layout.find_tuple_site(targets), filled)
+    for (owner, name), target, held in zip(owners, targets, objects, strict=False):
         if getattr(type(owner), name).holds_value:
             bindings.values[layout.place(owner, name)] = held
         else:
             bindings.real[target] = held
+
+
+def _list_kept(layout: Layout) -> list[Any]:
+    return [container for one in layout.globals.kept for container in one.containers]
 
 
 def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
@@ -120,10 +133,16 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
         if variable.owner.layout is layout:
             held[None if variable.owner is layout.model else variable.owner, variable.name] = value
     containers = {variable: list_containers(value) for variable, value in held.items()}
-    counts = Counter(id(container) for listed in containers.values() for container in listed)
+    kept, of_globals = layout.globals.kept, _list_kept(layout)
+    counts = Counter(
+        id(part) for listed in (*containers.values(), *map(list_containers, of_globals)) for part in listed
+    )
     shared = in_order(
         {variable for variable in held if any(counts[id(part)] > 1 for part in containers[variable])}
     )
-    links = Links(tuple(shared), pack_whole(tuple(map(held.__getitem__, shared)))) if shared else None
+    objects = (*map(held.__getitem__, shared), *(one.value for one in kept), *of_globals)
+    numbers = {part: number for number, part in enumerate(dict.fromkeys(map(id, list_containers(objects))))}
+    names, positions = tuple(one.name for one in kept), tuple(numbers[id(part)] for part in of_globals)
+    links = Links(tuple(shared), pack_whole(objects), names, positions) if objects else None
     is_same = links == run.read(place)
     return lambda: None if is_same else run.write(place, links)

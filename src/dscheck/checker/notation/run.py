@@ -176,6 +176,9 @@ class Run(ABC):
     `running` writes the final content to the state when the method has returned.
     """
 
+    layout: Layout | None = None
+    """That of the model whose state it reads; None if it reads none, or is a direct run."""
+
     is_setup = False
     """Whether it is a run of `setup`, in which decorators may still mark methods of the model."""
 
@@ -237,14 +240,16 @@ class Run(ABC):
 
     def thaw_entries(self, entries: dict[Any, Any], holder: Collection) -> None:
         """Like `thaw`, for each value of a dict, in place."""
-        if not (packed := [item for item in entries.items() if type(item[1]) is Packed]):
+        if Packed not in map(type, entries.values()):
             return
-        layout, may_vary = holder.owner.layout, self.find_key_orders(holder) is not None
-        thaw, site = self.bindings.open_heap(layout).thaw, layout.find_site(holder)
-        self.codec_calls += len(packed)
-        for name, value in packed:
-            varied = self.vary(value, (holder, name), holder) if may_vary else value
-            entries[name] = thaw(varied, layout.sharing.entry(site, name))
+        if self.find_key_orders(holder) is None:  # no value can vary
+            layout = holder.owner.layout
+            self.codec_calls += self.bindings.open_heap(layout).thaw_entries(
+                entries, layout.find_site(holder)
+            )
+            return
+        for name, value in entries.items():
+            entries[name] = self.thaw(value, holder, name)
 
     def adopt(self, container: Any, holder: Place | Collection | Target, child: Hashable = ...) -> None:
         """Note that a new built-in container stands for that of a variable or entry."""
@@ -263,9 +268,7 @@ class Run(ABC):
         """Return the value that the next state has for an object. An error names `context`, or the holder."""
         if type(held) in SCALARS:
             return held
-        value = self.pack(
-            held, holder, context
-        )  # this also reads the proxies in it, which the heap cannot do
+        value = self.pack(held, holder, context)  # this reads the proxies in it, which the heap cannot do
         if type(value) is not Packed:
             return value
         layout = holder.owner.layout
@@ -419,9 +422,8 @@ _PROXY_ERROR = re.compile(r"\bTracked(Set|List|Deque|Dict|Table)\b|Object of typ
 _current: ContextVar[Run | None] = ContextVar("dscheck run", default=None)
 
 
-def current_run() -> Run | None:
-    """Return the current run, or None outside of one."""
-    return _current.get()
+current_run: Callable[[], Run | None] = _current.get
+"""Returns the current run, or None outside of one."""
 
 
 def require_run(subject: object) -> Run:
@@ -450,6 +452,13 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
     def __enter__(self) -> R:
         self._run.bindings = Bindings()
         self._token = _current.set(self._run)
+        if (layout := self._run.layout) is not None and layout.precision.has_real_objects:
+            try:
+                layout.begin_run(self._run)
+            except BaseException:
+                self._run.bindings.restore()
+                _current.reset(self._token)
+                raise
         return self._run
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:

@@ -27,8 +27,9 @@ from typing import Any, ClassVar, NamedTuple, Self, cast
 from dscheck._engine import Packed
 from dscheck.checker.notation import values
 from dscheck.checker.notation.bytecode import is_augmented_assignment
-from dscheck.checker.notation.codec import Proxy, copy_constant, pack
+from dscheck.checker.notation.codec import Proxy, pack
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import UnwrappedContainer
 from dscheck.checker.notation.item_buffer import ItemBuffer
 from dscheck.checker.notation.items import EMPTY, NEEDS_OBJECTS, Items, MethodCall, Raised, Slice, to_argument

@@ -34,6 +34,7 @@ from dscheck.checker.notation import values
 from dscheck.checker.notation.bytecode import is_starting_loop, is_testing_membership
 from dscheck.checker.notation.codec import Proxy, SortedSet
 from dscheck.checker.notation.copies import restore_nodes
+from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import BorrowedContainer, apply_reflected
 from dscheck.checker.notation.messages import seal, unseal
 from dscheck.checker.notation.run import Collection, Run, current_run, require_run
@@ -237,7 +238,7 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
             return value
         if not isinstance(value, Set):
             raise ModelError(f"{self._name}: {value!r} is not a set; write {{...}}, set(...) or set()")
-        self._validate(value)
+        self._validate(value := copy_constant(value))
         # A mutable built-in set is borrowed as it is, and so is a `SortedSet`, its subclass that iterates in
         # order. Any other kind, such as a frozenset, is copied.
         members = value if type(value) is set or type(value) is SortedSet else set(value)

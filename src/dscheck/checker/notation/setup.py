@@ -23,10 +23,12 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dscheck.checker.notation import values
 from dscheck.checker.notation.constants import freeze_attributes
+from dscheck.checker.notation.find_globals import find_named_objects
+from dscheck.checker.notation.held_objects import CHANGED
 from dscheck.checker.notation.layout import DraftLayout, InitialState, Layout
 from dscheck.checker.notation.marks import check_returns_none
 from dscheck.checker.notation.nodes import Node
-from dscheck.checker.notation.precision import NeedsPrecision, raise_precision, requested, requesting
+from dscheck.checker.notation.precision import Precision, repeat_precisely, requested, requesting
 from dscheck.checker.notation.run import Collection, Disabled, Place, Run, name_holder, running
 from dscheck.checker.notation.variables import variables_of
 from dscheck.common.errors import ModelError, user_code
@@ -42,13 +44,15 @@ N = TypeVar("N", bound=Node)
 
 def set_up(model: Model) -> None:
     """Run the model's `setup`, at the precision that it needs, and set its layout and initial states."""
-    precision, original_attributes = requested.get(), dict(vars(model))
-    while True:
-        try:
-            with requesting(precision):
-                return _set_up(model, original_attributes)
-        except NeedsPrecision as error:
-            precision = raise_precision(precision, error)
+    original_attributes = dict(vars(model))
+
+    def attempt(precision: Precision) -> None:
+        with requesting(precision):
+            _set_up(model, original_attributes)
+
+    # `type(x) is list` is false for a proxy.
+    has_real_objects = bool(find_named_objects(type(model)).compared_classes)
+    repeat_precisely(attempt, requested.get().join(Precision(has_real_objects=has_real_objects)))
 
 
 def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
@@ -81,7 +85,8 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
     layout.sharing.end_setup()
     vars(model)["_setup_run"] = None  # set-up is over
     for owner in (model, *layout.nodes):
-        freeze_attributes(owner)
+        freeze_attributes(owner, layout.precision.globals)
+    layout.globals.add_attributes()
 
 
 class _AssignmentNumbers:
@@ -141,6 +146,12 @@ def _enumerate_runs(
                 for owner, variable in shared:
                     variable.reset(owner)
                 check_returns_none(name, cast(object, model.setup()))
+                if layout is not None and (
+                    run.bindings.has_containers or run.bindings.changes or layout.precision.globals
+                ):
+                    layout.globals.add_attributes()
+                    run.bindings.changes[layout] = CHANGED
+            run.layout.globals.check()  # an attribute that was changed through a variable is restored now
         except Disabled:  # a `require` failed, or a `choose` had no options
             pass
         else:
@@ -155,6 +166,7 @@ class SetupRun(Run):
     """
 
     is_setup = True
+    layout: Layout
 
     def __init__(
         self, model: Model, created: list[Node], layout: Layout | None, script: Sequence[int]

@@ -43,8 +43,9 @@ from dataclasses import dataclass
 from typing import Any, Final, NoReturn, Protocol, TypeVar, cast
 
 from dscheck.checker.notation.bytecode import is_starting_loop
-from dscheck.checker.notation.codec import Proxy, copy_constant
+from dscheck.checker.notation.codec import Proxy
 from dscheck.checker.notation.counters import Counter
+from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import BorrowedContainer, Target
 from dscheck.checker.notation.run import Place, Run, current_run, name_holder, require_run
 from dscheck.checker.notation.values import NotAValue
@@ -249,7 +250,8 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
                 f"{self._name}: {value!r} is not a table; write each(...) or {{key: value, ...}}"
             )
         self._check_complete(value)
-        return value if type(value) is dict else dict(copy_constant(value))
+        value = copy_constant(value)
+        return value if type(value) is dict else dict(value)
 
     def _check_complete(self, entries: Mapping[Any, Any]) -> None:
         if missing := [key for key in self._declared_keys if key not in entries]:

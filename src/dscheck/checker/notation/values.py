@@ -47,6 +47,8 @@ SCALARS: Final = frozenset((type(None), bool, int, str, bytes))
 """Classes of values without parts, whose own ``==`` compares their whole content."""
 MAX_DEPTH: Final = 100
 """The maximum nesting of a value; all traversals are recursive."""
+_NATURALLY_ORDERED: Final = ({str}, {int})
+"""For a set with one of these classes, `<` gives the same as `order`, and is faster."""
 _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+"|, |\w++|.""", re.DOTALL)
 
 _MUTABLE = "which can change in place without the checker noticing"
@@ -147,9 +149,9 @@ def _order_within_type(value: Any) -> Any:
 def in_order(elements: Iterable[Any]) -> list[Any]:
     """Return the elements as a list; sort those of a set, whose own order differs between processes."""
     if issubclass(type(elements), (set, frozenset)):
-        classes = set(map(type, elements))
-        has_natural_order = classes in ({int}, {str})  # it equals `order`, and is faster
-        return sorted(elements, key=None if has_natural_order else order)
+        if {*map(type, elements)} in _NATURALLY_ORDERED:
+            return sorted(elements)
+        return sorted(elements, key=order)
     # The checker records what a method reads, and reuses its result for states that agree on that. Without
     # `iter`, `list` would also read the size of a set variable.
     return list(iter(elements))

@@ -32,10 +32,11 @@ from typing import Any, Final, TypeVar, cast
 
 from dscheck._engine import Packed, VariableBase, list_containers
 from dscheck.checker.notation import real_objects, values
-from dscheck.checker.notation.codec import DICT_CLASSES, copy_constant, find_builtin_class, pack, unpack
+from dscheck.checker.notation.codec import DICT_CLASSES, find_builtin_class, pack, unpack
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
+from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import CHANGED, Target, Write
 from dscheck.checker.notation.item_buffer import freeze_items
 from dscheck.checker.notation.items import Items

@@ -27,10 +27,10 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 from itertools import chain, compress
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dscheck.checker.notation.introspection import ComparedByIdentity
 from dscheck.checker.notation.messages import format_route
@@ -38,7 +38,7 @@ from dscheck.checker.notation.network import NETWORK_KINDS
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Collection, Place
 from dscheck.checker.notation.values import key, order
-from dscheck.checker.rules.slot import Observation, State
+from dscheck.checker.rules.slot import Observation, Slot, State
 from dscheck.checker.rules.slot_table import Slots
 
 if TYPE_CHECKING:
@@ -47,6 +47,8 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.model import Model
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.rules.runs.slot_run import SlotRun
+
+_CACHED_SCANS: Final = 50_000
 
 Scanner = Callable[[State], list["Message"]]
 """Returns the messages of a state that match one filter, in canonical order."""
@@ -407,16 +409,19 @@ class FifoNetwork(Network):
     def create_scanner(self, message_filter: MessageFilter) -> Scanner:
         channels = [self._slots[place] for place in self._slots.group(self._collection("channels")).places]
 
-        @cache
-        def list_matches(queue: Queue) -> list[tuple[Any, Message]]:
-            return [(order(message), message) for message in _distinct_matches(queue, message_filter)]
+        positions = [slot.number for slot in channels]
 
-        def scan(state: State) -> list[Message]:
-            queues = [slot.values[number] for slot in channels if (number := state[slot.number])]
-            matches = sorted(chain.from_iterable(map(list_matches, queues)), key=itemgetter(0))
+        @cache
+        def list_matches(slot: Slot, number: int) -> list[tuple[Any, Message]]:
+            matches = _distinct_matches(slot.values[number], message_filter)
+            return [(order(message), message) for message in matches]
+
+        @lru_cache(maxsize=_CACHED_SCANS)
+        def scan(*numbers: int) -> list[Message]:
+            matches = sorted(chain.from_iterable(map(list_matches, channels, numbers)), key=itemgetter(0))
             return [message for _, message in matches]
 
-        return scan
+        return lambda state: scan(*map(state.__getitem__, positions))
 
     def delivery(self, message: Message) -> Delivery:
         """Return the delivery of the channel's head. Each channel has one for each handler."""

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING
 
 from dscheck._compat.translation import translate_name
 from dscheck.checker.notation.model import Model
-from dscheck.checker.notation.precision import NeedsPrecision, Precision, requesting
+from dscheck.checker.notation.precision import requesting
 from dscheck.checker.notation.properties import COUNTED, LEMMAS, PROPERTIES
 from dscheck.checker.notation.views import VIEW
 from dscheck.checker.rules.audits.dict_order import DictOrderAudit, Scope
@@ -86,11 +86,6 @@ class System(CompiledModel):
         the state. `direct` says when methods run directly. `legacy` numbers the values as an old checkpoint
         did, so that it can be resumed.
         """
-        if surroundings and surroundings.may_compare_classes and not model.layout.precision.has_real_objects:
-            raise NeedsPrecision(
-                f"{model} compares type(...) with a class of containers; write isinstance(...)",
-                Precision(has_real_objects=True),
-            )
         selected = _select_properties(model, properties)
         super().__init__(model, selected, surroundings, legacy=legacy)
         self.dict_order_audit = DictOrderAudit(self)
@@ -169,7 +164,7 @@ class System(CompiledModel):
     def list_assumptions(self) -> list[str]:
         """Return where the search may differ from Python, as far as it has not ruled that out."""
         abstract = self.spec.list_assumptions() if self.spec else []
-        return [*self.dict_order_audit.describe_assumption(), *self.model.layout.describe_copies(), *abstract]
+        return [*self.dict_order_audit.describe_assumption(), *abstract]
 
     # -- queries of the engine
 
@@ -256,7 +251,10 @@ def _create_abstract_model(declared: Declared, model: Model) -> Model:
     if _is_model_class(create) or not callable(create):
         raise ModelError(f"{declared}: @refines takes a function; {_suggest_refines(create)}")
     # A mapping assigns by value, so the abstract states cannot have shared containers.
-    with user_code(declared), requesting(model.layout.precision._replace(keeps_sharing=False)):
+    with (
+        user_code(declared),
+        requesting(model.layout.precision._replace(keeps_sharing=False, globals=frozenset())),
+    ):
         abstract = create(model)
     if not isinstance(abstract, Model):
         raise ModelError(

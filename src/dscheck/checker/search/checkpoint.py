@@ -80,6 +80,7 @@ _MANIFEST_SHAPE: Final = {
         "has_real_objects": bool,
         "keeps_sharing": bool,
         "keeps_all_orders": bool,
+        "globals?": [str],
     },
     "exchanges?": {"classes": [[str]], "refused": [str]},
 }
@@ -246,14 +247,19 @@ class Checkpoint:
         """What the stored states record about order and sharing."""
         stored = self._manifest.get("precision", {"ordered": ()})
         flags = {name: stored[name] for name in Precision._fields if name in stored}
-        return Precision(**flags)._replace(ordered=frozenset(stored["ordered"]))
+        return Precision(**flags)._replace(
+            ordered=frozenset(stored["ordered"]), globals=frozenset(stored.get("globals", ()))
+        )
 
     def restart_with(self, precision: Precision) -> None:
         """Start again, because the states lack something that the model depends on.
 
         The files of an earlier release are kept.
         """
-        stored = precision._asdict() | {"ordered": sorted(precision.ordered)}
+        stored = precision._asdict() | {
+            "ordered": sorted(precision.ordered),
+            "globals": sorted(precision.globals),
+        }
         if self._manifest.get("encoding", 1) < _ENCODING:
             self._open_subfolder(precision=stored)
             return

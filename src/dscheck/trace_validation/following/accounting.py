@@ -175,7 +175,6 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
         yield f"values taken from the log: {', '.join(trusted)}"
     if note := describe_former_revision(type(attempt.model)):
         yield note
-    yield from attempt.model.layout.describe_copies()
     if request.hidden:
         yield describe_hidden(attempt)
     if request.follows_time:

@@ -166,6 +166,7 @@ class Execution(Run):
         choices: Sequence[Any] | Mapping[str, Any] = (),
     ) -> None:
         self._context, self._shared = context, context.base.cells
+        self.layout = context.model.layout
         self._prescribed, self._choices = picks, choices
         self.delta = delta
         self.old: Cells = {}
@@ -273,7 +274,7 @@ class Execution(Run):
         if self._listed is None or self._listed[0] is not entries:
             self._context.scans.count(self.method, collection, self.size(collection))
             self._context.scans.has_listed_keys |= len(entries) > 1
-            self._listed = entries, dict(entries.items())
+            self._listed = entries, entries.to_dict()
         return self._listed[1]
 
     def reorder(self, holder: Collection, keys: list[Any]) -> None:

@@ -240,13 +240,14 @@ class Entries:
     A bucket has each entry with a number that grows with the time of its key's insertion.
     """
 
-    __slots__ = ("_hash", "_insertions", "_length", "_nonliteral_count", "_order", "_rows")
+    __slots__ = ("_hash", "_insertions", "_length", "_listed", "_nonliteral_count", "_order", "_rows")
 
     def __init__(self, order: OrderRecord | None = None) -> None:
         self._rows: dict[int, dict[int, dict[Any, tuple[int, Any, Any]]]] = {}
         """For each key: its number, the key, and its entry."""
         self._length = self._hash = self._nonliteral_count = self._insertions = 0
         self._order = order
+        self._listed: dict[Any, Any] | None = None
 
     @property
     def has_literal_keys(self) -> bool:
@@ -256,12 +257,19 @@ class Entries:
     def __len__(self) -> int:
         return self._length
 
+    def to_dict(self) -> dict[Any, Any]:
+        """Return the entries in the order of insertion. The caller must not change the dict."""
+        if (listed := self._listed) is None:
+            numbered = [
+                item for row in self._rows.values() for bucket in row.values() for item in bucket.values()
+            ]
+            listed = {name: entry for _, name, entry in sorted(numbered, key=itemgetter(0))}
+            self._listed = listed if len(listed) <= CHUNK_SIZE else None
+        return listed
+
     def items(self) -> list[tuple[Any, Any]]:
         """Return the keys and entries, in the order of insertion."""
-        numbered = [
-            item for row in self._rows.values() for bucket in row.values() for item in bucket.values()
-        ]
-        return [(name, entry) for _, name, entry in sorted(numbered, key=itemgetter(0))]
+        return list(self.to_dict().items())
 
     def _find(self, name: Hashable) -> tuple[int, Any, Any] | None:
         code = hash(name)
@@ -290,11 +298,17 @@ class Entries:
         )
         # The hash is updated incrementally: XOR removes the old entry and adds the new one.
         copy._hash = self._hash ^ hash((code, old)) ^ hash((code, entry))
+        # Only the latest version of a short dict keeps its listing, since a search stores many.
+        listed, self._listed = self._listed, None
+        if listed is not None and len(listed) < CHUNK_SIZE:
+            copy._listed = listed | {name: entry}
+            if not entry:
+                del copy._listed[name]
         return copy
 
     def reorder(self, names: Sequence[Any]) -> Entries:
         """Return the same entries, with their keys in this order."""
-        current, moved = [name for name, _ in self.items()], self
+        current, moved = list(self.to_dict()), self
         first = next(
             (position for position, name in enumerate(names) if name != current[position]), len(names)
         )

@@ -4,7 +4,7 @@ The engine records what a run of a method read and wrote, its *footprint*, and r
 This is wrong for a method that also depends on something else, such as a global, a clock or a random number.
 
     reachable.py      before the search, finds the mutable objects and caches that the methods can reach,
-                      by the names in their code (code_names.py)
+                      by the names in their code (notation/code_names.py)
     surroundings.py   during the search, compares those objects with their snapshots.py, and watches for
                       randomness.py
     hidden_state.py   afterwards, repeats a sample of the footprints

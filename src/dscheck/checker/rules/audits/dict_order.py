@@ -77,7 +77,7 @@ class _Subject(NamedTuple):
 class StoredStates(NamedTuple):
     """The states of an explicit search."""
 
-    count: int  # type: ignore[assignment]
+    size: int
     load: Callable[[int], State]
 
 
@@ -118,8 +118,9 @@ class DictOrderAudit:
         """Yield what the verdict assumes, if the audit has left out some runs."""
         if self._is_complete:
             return
-        if self._is_cut_short and not self._labels:
-            yield "no method depends on the order of keys, or on `is` between containers (not tested)"
+        if not self._labels:
+            extent = "not tested" if self._is_cut_short else "tested on a sample"
+            yield f"no method depends on the order of keys, or on `is` between containers ({extent})"
         if labels := sorted(self._labels - {IDENTITY}):
             yield f"the order of the keys in {join_with_and(labels)} does not matter (tested on a sample)"
         if IDENTITY in self._labels:
@@ -323,8 +324,8 @@ class DictOrderAudit:
         elif scope == "reachable":
             runs = ((tree, state) for _, state in self._list_transitions() for tree in trees)
         else:
-            size = scope.count if self._runs_left == inf else min(scope.count, _MAX_STATES)
-            indexes, is_complete = Random(0).sample(range(scope.count), size), size == scope.count
+            size = scope.size if self._runs_left == inf else min(scope.size, _MAX_STATES)
+            indexes, is_complete = Random(0).sample(range(scope.size), size), size == scope.size
             runs = ((tree, state) for state in map(scope.load, indexes) for tree in trees)
         for tree, state in runs:
             is_known = any(_project(state, slots) in known for slots, known in self._audited[tree].items())

@@ -29,10 +29,12 @@ with `var`, which is part of the state.
 from __future__ import annotations
 
 import gc
+import re
 import sys
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
+from dataclasses import is_dataclass
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property, partial
 from inspect import unwrap
@@ -40,19 +42,20 @@ from random import SystemRandom
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
+from dscheck.checker.notation.code_names import (
+    CallGraph,
+    bound_names,
+    codes_with,
+    drop_free_prefix,
+    find_setup_methods,
+    used_names,
+)
+from dscheck.checker.notation.codec import is_constant
 from dscheck.checker.notation.introspection import inspect_type
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.variables import Variable, variables_of
 from dscheck.checker.rules.audits import randomness, snapshots
-from dscheck.checker.rules.audits.code_names import (
-    CallGraph,
-    bound_names,
-    codes_with,
-    compares_with,
-    find_setup_methods,
-    used_names,
-)
 from dscheck.checker.rules.audits.snapshots import Mutable
 
 _Named = tuple[str, Any]
@@ -85,8 +88,6 @@ class Reachable:
         """Each `cached_property` or `lru_cache` with its function."""
         self.may_be_nondeterministic = False
         """Whether the model can reach a source of random numbers or a clock."""
-        self.may_compare_classes = False
-        """Whether a function may test `type(x) is list` or the like, which is false for a proxy."""
         self.may_compare_identity = False
         """Whether a function uses `id` or `is`, and so can distinguish equal objects. A test for None in a
         condition does not count."""
@@ -100,6 +101,11 @@ class Reachable:
         """The modules that define the model and its nodes. They never count as libraries."""
         self._state_names = {*_STATE_ACCESSORS, *(name for cls in classes for name in variables_of(cls))}
         self._calls = CallGraph()
+        self._codes: list[CodeType] = []
+        self._changeable: list[str] = []
+        """The paths of the objects that code can change without an assignment to a class or module."""
+        self._shared_attributes: set[str] = set()
+        """The names of the data in classes and modules."""
         self._setup_only = find_setup_methods(type(model))
         """These are walked only if another function names them too."""
         self._seen: dict[int, Any] = {}
@@ -117,6 +123,19 @@ class Reachable:
     def may_read(self, code: CodeType) -> bool:
         """Return whether a function names a part of the state, itself or through other functions."""
         return not self._state_names.isdisjoint(self._calls.reach(used_names(code)))
+
+    def may_use_mutable(self, function: FunctionType) -> bool:
+        """Return whether a function names an object that code can change, itself or through others."""
+        reached = self._calls.reach([function.__name__, *used_names(function.__code__)])
+        return not self._mutable_names.isdisjoint(map(drop_free_prefix, reached))
+
+    @cached_property
+    def _mutable_names(self) -> set[str]:
+        names = set(re.findall(r"\w+", " ".join(self._changeable)))
+        for code in self._codes:
+            names |= bound_names(code, "STORE_GLOBAL")
+            names |= bound_names(code, "STORE_ATTR") & self._shared_attributes
+        return names
 
     def _is_library(self, module: Any) -> bool:
         if module in self._modules or not isinstance(module, str):
@@ -185,6 +204,7 @@ class Reachable:
         names, imported = used_names(code), bound_names(code, "IMPORT_NAME")
         self._note_abilities(code, names, imported)
         self._calls.add(function, name, names)
+        self._codes.append(code)
         for method in sorted(names & self._setup_only.keys()):  # also used outside of setup
             yield from ((method, member) for member in self._setup_only[method])
         for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
@@ -212,13 +232,13 @@ class Reachable:
                 values[free] = cell.cell_contents
                 if free in rebound:
                     self.mutables.append(snapshots.watch_cell(free, cell))
+                    self._changeable.append(free)
         return values
 
     def _note_abilities(self, code: CodeType, names: set[str], imported: set[str]) -> None:
         """Set the `may_...` flags for code that uses these names, and imports these modules."""
         has_is = any(codes_with(code, "IS_OP"))  # `if x is None` compiles to another opcode
         self.may_compare_identity |= has_is or not names.isdisjoint(("id", "is_", "is_not"))
-        self.may_compare_classes |= "type" in names and compares_with(code, ("list", "dict", "deque"))
         self.may_inspect_frames |= not names.isdisjoint(_FRAME_ACCESSORS)
         # A module that is not loaded yet cannot be examined.
         self.may_inspect_frames |= any(module not in sys.modules for module in imported)
@@ -237,6 +257,7 @@ class Reachable:
             yield "numpy.random", module.mtrand._rand
         elif not self._is_library(module.__name__):
             used = sorted(names & vars(module).keys())
+            self._shared_attributes.update(used)
             self._watch_globals(vars(module), [name for name in used if not callable(vars(module)[name])])
             yield from ((f"{module.__name__}.{name}", vars(module)[name]) for name in used)
 
@@ -257,6 +278,8 @@ class Reachable:
             return
         if issubclass(cls, list | deque | set | dict):
             self.mutables.append(snapshots.watch_container(name, value, is_owned))
+            if not is_constant(value):
+                self._changeable.append(name)
         if issubclass(cls, dict):
             yield from (
                 (f"{name}[...]", part) for part in dict.values(value) if type(part) not in _IMMUTABLE_LEAVES
@@ -266,6 +289,7 @@ class Reachable:
         elif mutable := snapshots.watch_opaque(name, value, is_owned):
             # It is a random generator, an iterator or an array.
             self.mutables.append(mutable)
+            self._changeable.append(name)
             # A built-in iterator may be over a mutable container, or call a function.
             if cls.__module__ in ("builtins", "itertools") and cls.__name__ != "generator":
                 yield from ((name, part) for part in gc.get_referents(value))
@@ -292,6 +316,8 @@ class Reachable:
         # it.
         mutable = snapshots.watch_attributes(name, value, is_owned, only_grows=is_owner or is_frozen)
         self.mutables.append(mutable)
+        if not mutable.only_grows:
+            self._changeable.append(name)
         parts = mutable.read().items()
         yield from ((f"{name}.{key}", part) for key, part in parts if not (is_owner and key in _INTERNAL))
 
@@ -313,6 +339,7 @@ class Reachable:
             # Methods, properties and variables have `__get__`; the other members are data. A class without
             # data has no value to replace, so it is only checked for added attributes.
             data = [name for name, member in members.items() if not hasattr(type(member), "__get__")]
+            self._shared_attributes.update(() if is_dataclass(cls) else data)
             has_data = any(name not in _SETTINGS for name in data)
             self.mutables.append(
                 snapshots.watch_attributes(cls.__name__, cls, is_owned, only_grows=not has_data)

@@ -112,14 +112,14 @@ class Comparison:
         # comes after all of its own, so that each combination is tried once.
         pending: list[tuple[Picks, Decisions]] = [({}, decisions)]
         for where, decision in decisions.items():
-            for pick in range(1, min(decision.count, _EARLY_ALTERNATIVES)):
+            for pick in range(1, min(decision.alternatives, _EARLY_ALTERNATIVES)):
                 yield True
                 pending.append(({where: pick}, self._compare({where: pick}, decisions)))
         while pending:
             picks, met = pending.pop()
             first = max((position + 1 for position, where in enumerate(met) if where in picks), default=0)
             for where, decision in list(met.items())[first:]:
-                for pick in range(1 if picks else _EARLY_ALTERNATIVES, decision.count):
+                for pick in range(1 if picks else _EARLY_ALTERNATIVES, decision.alternatives):
                     yield False
                     extended = picks | {where: pick}
                     pending.append((extended, self._compare(extended, met)))

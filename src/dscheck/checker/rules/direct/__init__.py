@@ -11,6 +11,7 @@ that agree in the whole variables that it reads.
     forks.py             lets other processes perform some batches
     cells.py             describes the variables to the engine, which thaws and freezes them
     direct_run.py        adds messages, counters and client operations
+    helpers.py           selects the methods whose results are cached
     returned_guards.py   makes a failed guard cheaper, and shared_guards.py avoids repeating one
     hooks.py             lets `dscheck mutate` wrap the steps
 """

@@ -16,13 +16,14 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from dscheck._engine import call_with_states, encode_key
+from dscheck._engine import CachedHelper, call_with_states, encode_key
 from dscheck.checker.notation.held_objects import Bindings
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.run import Place, Run, running
 from dscheck.checker.notation.values import key
 from dscheck.checker.rules.direct.cells import Cells, Unsupported
+from dscheck.checker.rules.direct.helpers import list_helpers
 from dscheck.checker.rules.runs.step_run import detach
 from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from dscheck.checker.notation.messages import Message
     from dscheck.checker.notation.network import MessageFilter
     from dscheck.checker.notation.operations import Event
+    from dscheck.checker.rules.audits.surroundings import Surroundings
     from dscheck.checker.rules.encoding import Encoding
     from dscheck.checker.rules.networks import Scanner
     from dscheck.checker.rules.runs.slot_run import Effects
@@ -42,12 +44,15 @@ Changes = list[tuple[int, int]]
 
 
 class DirectRun(Run):
-    def __init__(self, encoding: Encoding, abstract: Encoding | None, merges_items: bool) -> None:
+    def __init__(
+        self, encoding: Encoding, abstract: Encoding | None, surroundings: Surroundings | None
+    ) -> None:
         """`abstract` is the encoding of the abstract model, if a refinement is checked.
 
-        With `merges_items`, equal items of lists and tuples become one object. The operator `is` would show
-        that, so the caller sets it only for a model that does not compare identities.
+        `surroundings` has what an inspection of the model's code found; None if there was none.
         """
+        # Equal items of lists and tuples may become one object only if that code never compares identities.
+        merges_items = surroundings is not None and not surroundings.may_compare_identity
         self.cells = Cells(encoding, encoding, merges_items)
         self.abstract = Cells(abstract, encoding, merges_items) if abstract else None
         self.key_orders = encoding.key_orders
@@ -77,6 +82,16 @@ class DirectRun(Run):
             for cells in self.all_cells
             for owner, writers in cells.writers.items()
         }
+        # A helper that assigns an abstract variable would seem to have no effect.
+        if surroundings is not None and abstract is None:
+            self._cache_helpers(surroundings)
+
+    def _cache_helpers(self, surroundings: Surroundings) -> None:
+        names = {cls: list(list_helpers(cls, surroundings)) for cls in set(map(type, self._attributes))}
+        for owner, attributes in self._attributes.items():
+            for name in names[type(owner)]:
+                if name not in attributes:
+                    attributes[name] = CachedHelper(self._state, getattr(owner, name))
 
     def _list_attributes(self, owner: Any, writers: dict[str, Any]) -> dict[str, Any]:
         """Return the instance dict that the model or a node has during direct runs."""

@@ -52,10 +52,8 @@ class Executor:
         """The trees whose direct run has failed."""
         self._system, self._policy = system, policy
         self._registrations = 0
-        # `surroundings` has what an inspection of the model's code found; None if there was none. Equal items
-        # of lists and tuples may be merged into one object only if that code never compares identities.
-        merges_items = system.surroundings is not None and not system.surroundings.may_compare_identity
-        self._run = DirectRun(system.encoding, system.spec.encoding if system.spec else None, merges_items)
+        abstract = system.spec.encoding if system.spec else None
+        self._run = DirectRun(system.encoding, abstract, system.surroundings)
         self._raised: list[BaseException] = []
         """Each failed guard and `ModelError` of the current run, even if the method has caught it."""
         self._dispatcher = Dispatcher(self._run.cells.state, self._run, self._raised, Disabled, FailedGuard)

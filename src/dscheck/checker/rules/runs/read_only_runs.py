@@ -59,7 +59,7 @@ class RefinementRun(Run):
     """
 
     def __init__(self, concrete: ReadOnlyRun, abstract: Encoding) -> None:
-        self.concrete, self.key_orders = concrete, concrete.key_orders
+        self.concrete, self.key_orders, self.layout = concrete, concrete.key_orders, concrete.layout
         self.abstract = TrackedRun(abstract, observe_state(abstract.default))
         """Starts from the state in which each abstract variable has its declared initial value."""
         self._owners = {id(abstract.model), *map(id, abstract.layout.nodes)}

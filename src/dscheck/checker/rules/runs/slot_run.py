@@ -61,6 +61,8 @@ class SlotRun(Run):
     result of an observation in the state.
     """
 
+    layout: Layout
+
     def __init__(self, layout: Layout, slots: Slots, observe: Observe) -> None:
         self.path: list[tuple[int, int]] = []
         """The reads so far, each as (number of the observation, result).
@@ -72,7 +74,7 @@ class SlotRun(Run):
 
         A new view is evaluated on every value that its list has had.
         """
-        self._layout, self._slots, self._observe_state = layout, slots, observe
+        self.layout, self._slots, self._observe_state = layout, slots, observe
         self._results: dict[int, int] = {}
         """The result of each observation so far, by its number."""
         self._written: dict[Place, Any] = {}
@@ -125,10 +127,10 @@ class SlotRun(Run):
     # -- collections
 
     def contains(self, collection: Collection, element: Hashable) -> bool:
-        return bool(self.read(self._layout.member_place(collection, element)))
+        return bool(self.read(self.layout.member_place(collection, element)))
 
     def put(self, collection: Collection, element: Hashable, member: bool) -> None:
-        self.write(self._layout.member_place(collection, element), member)
+        self.write(self.layout.member_place(collection, element), member)
 
     def size(self, collection: Collection) -> int:
         """Return the size, by one observation plus one for each element that this run has changed.

@@ -86,7 +86,7 @@ class TrackedRun(SlotRun):
         filter skips them, so that the footprint does not depend on their presence. There is no filter if the
         encoding has them turned off, or if the collection's `owner` belongs to another model.
         """
-        if self._loops is None or (owner is not None and owner.layout is not self._layout):
+        if self._loops is None or (owner is not None and owner.layout is not self.layout):
             return None
         return self._loops.open(self, frame)
 

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 from dis import get_instructions, opmap
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from types import CodeType, FunctionType
 
 from dscheck.checker.notation.marks import mark_of
-from dscheck.checker.notation.model import Model
 from dscheck.common.user_frames import nested_codes
 
+_MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
 
@@ -51,6 +51,10 @@ def used_names(code: CodeType) -> set[str]:
     return names | {_FREE_PREFIX + name for name in code.co_freevars}
 
 
+def drop_free_prefix(name: str) -> str:
+    return name.removeprefix(_FREE_PREFIX)
+
+
 def codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
     """Yield the nested code objects that contain the opcode. Each instruction has two bytes, opcode first."""
     return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
@@ -77,14 +81,14 @@ def bound_names(code: CodeType, operation: str) -> set[str]:
     }
 
 
-def find_setup_methods(cls: type[Model]) -> dict[str, list[FunctionType]]:
+def find_setup_methods(cls: type) -> dict[str, list[FunctionType]]:
     """Return `setup` and the methods that it calls, with the definitions of each name in all classes.
 
     They have run before the search, and may use random numbers, for example. A method with a *mark*, which
     is a decorator such as @action, also runs during the search, and is therefore left out.
     """
     methods: dict[str, list[FunctionType]] = {}
-    for base in cls.__mro__[: cls.__mro__.index(Model)]:
+    for base in takewhile(lambda base: base.__module__ != _MODEL_MODULE, cls.__mro__):
         for name, member in vars(base).items():
             if isinstance(function := getattr(member, "__func__", member), FunctionType):
                 methods.setdefault(name, []).append(function)

@@ -1,0 +1,151 @@
+"""Finds the globals that a model's code names, for global_objects.py.
+
+The walk starts at the methods of the model's class, and follows the functions, classes and modules that they
+name, as far as these are the user's. Names are not resolved further, so it may find too much.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections import deque
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import cache, lru_cache
+from itertools import chain
+from types import FunctionType, ModuleType
+from typing import Any, Final, NamedTuple
+
+from dscheck.checker.notation.code_names import compares_with, find_setup_methods, used_names
+from dscheck.checker.notation.values import SCALARS
+from dscheck.common.user_frames import is_user_code
+
+_CONTAINERS: Final = ("list", "dict", "deque", "set")
+
+_is_user_file = cache(is_user_code)
+
+
+class Binding(NamedTuple):
+    """A name for an object that is neither a function, a class nor a module."""
+
+    label: str
+    name: str | None
+    """None for a default argument, or a variable of an enclosing function."""
+    namespace: Mapping[Any, Any]
+    cls: type | None = None
+    """The class, if it is a class attribute."""
+
+
+class NamedObjects:
+    """What the code of one class of models refers to."""
+
+    def __init__(self, model_class: type) -> None:
+        self.names: set[str] = set()
+        """The globals and attributes that steps and properties may name."""
+        self.compared_classes: set[str] = set()
+        """The built-in containers that `type(...)` may be compared with."""
+        self._bindings: list[Binding] = []
+        # The modules that define the model count as the user's even in an installed package.
+        self._modules = {cls.__module__ for cls in model_class.__mro__ if not _is_built_in(cls)}
+        self._setup_methods = find_setup_methods(model_class)
+        self._seen: set[object] = {model_class}
+        self._pending: deque[Any] = deque(self._seen)
+        self._walk()
+        # Of what only set-up names, the classes matter: steps get their instances from the state.
+        for function in chain.from_iterable(self._setup_methods.values()):
+            for name in sorted(used_names(function.__code__)):
+                if isinstance(cls := function.__globals__.get(name), type):
+                    self._add_code(cls)
+            for cls in _read_closure(function).values():
+                if isinstance(cls, type):
+                    self._add_code(cls)
+        self._walk()
+
+    def list_bindings(self) -> list[tuple[Binding, Any]]:
+        """Return the bindings that steps and properties may use, each with its object."""
+        return [
+            (binding, binding.namespace.get(binding.name))
+            for binding in self._bindings
+            if binding.name is None or binding.name in self.names
+        ]
+
+    def _is_users(self, module: Any) -> bool:
+        if not isinstance(module, str) or module in self._modules:
+            return isinstance(module, str)
+        file = getattr(sys.modules.get(module), "__file__", None)
+        return isinstance(file, str) and _is_user_file(file)
+
+    def _walk(self) -> None:
+        while self._pending:
+            if isinstance(code := self._pending.popleft(), FunctionType):
+                self._visit_function(code)
+            elif self._is_users(code.__module__):
+                self._visit_class(code)
+
+    def _visit_class(self, cls: type) -> None:
+        for base in cls.__bases__:
+            self._add_code(base)
+        for name, member in list(vars(cls).items()):
+            is_in_setup = (
+                member in self._setup_methods.get(name, ()) if type(member) is FunctionType else False
+            )
+            if not is_in_setup and (not name.startswith("__") or type(member) is FunctionType):
+                self._add(Binding(f"{cls.__name__}.{name}", name, vars(cls), cls))
+
+    def _visit_function(self, function: FunctionType) -> None:
+        closure, code = _read_closure(function), function.__code__
+        if not self._is_users(function.__globals__.get("__name__")):
+            for value in closure.values():  # a library's decorator keeps the user's function there
+                if type(value) is FunctionType:
+                    self._add_code(value)
+            return
+        self.names |= (names := used_names(code))
+        if "type" in names:
+            self.compared_classes.update(name for name in _CONTAINERS if compares_with(code, (name,)))
+        for name in sorted(names):
+            for method in self._setup_methods.get(name, ()):
+                self._add_code(method)
+            value = function.__globals__.get(name)
+            if type(value) is ModuleType and self._is_users(value.__name__):
+                for used in sorted(names & vars(value).keys()):
+                    self._add(Binding(f"{name}.{used}", used, vars(value)))
+            elif value is not None:
+                self._add(Binding(name, name, function.__globals__))
+        positional = reversed(code.co_varnames[: code.co_argcount])
+        defaults = dict(zip(positional, reversed(function.__defaults__ or ()), strict=False))
+        for name, value in (defaults | (function.__kwdefaults__ or {})).items():
+            self._add(Binding(f"{function.__name__}({name})", None, {None: value}))
+        for name, value in closure.items():
+            self._add(Binding(name, None, {None: value}))
+
+    def _add(self, binding: Binding) -> None:
+        cls = type(value := binding.namespace[binding.name])
+        if cls is FunctionType or issubclass(cls, type):
+            self._add_code(value)
+        elif cls in (property, staticmethod, classmethod):
+            for function in gc.get_referents(value):
+                if type(function) is FunctionType:
+                    self._add_code(function)
+        elif cls not in SCALARS and (identity := (binding.label, id(value))) not in self._seen:
+            self._seen.add(identity)
+            self._bindings.append(binding)
+
+    def _add_code(self, code: FunctionType | type) -> None:
+        if code not in self._seen:
+            self._seen.add(code)
+            self._pending.append(code)
+
+
+find_named_objects: Callable[[type], NamedObjects] = lru_cache(maxsize=16)(NamedObjects)
+
+
+def _is_built_in(cls: type) -> bool:
+    return cls.__module__ == "builtins" or cls.__module__.startswith("dscheck.checker.")
+
+
+def _read_closure(function: FunctionType) -> dict[str, Any]:
+    values = {}
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+        with suppress(ValueError):  # not bound
+            values[name] = cell.cell_contents
+    return values

@@ -1,0 +1,57 @@
+"""Selects the *helpers* whose results direct runs may reuse: the unmarked methods of a model or node.
+
+The engine checks at each call that a helper only reads variables (engine/src/python/direct/helpers.rs). It
+cannot see the use of a mutable object outside the state, such as a global set of visited nodes, so a helper
+that may reach one is left out here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dis import get_instructions
+from inspect import isgeneratorfunction
+from itertools import pairwise
+from types import FunctionType
+from typing import TYPE_CHECKING, Final
+
+from dscheck.checker.notation.code_names import used_names
+from dscheck.checker.notation.marks import mark_of
+from dscheck.checker.notation.model import Model
+from dscheck.checker.notation.nodes import Node
+
+if TYPE_CHECKING:
+    from dscheck.checker.rules.audits.surroundings import Surroundings
+
+_EFFECTS: Final = frozenset(("choose", "require", "send", "reply", "broadcast", "in_flight"))
+"""The engine would stop caching a helper that names one of these, and its calls would only be slower."""
+
+
+def list_helpers(cls: type, surroundings: Surroundings) -> Iterator[str]:
+    """Yield the names of the helpers to cache, in a class of models or nodes."""
+    if surroundings.may_inspect_frames:  # some of its code is unknown
+        return
+    members = {name: member for base in reversed(cls.__mro__) for name, member in vars(base).items()}
+    for name, member in members.items():
+        is_built_in = member is getattr(Model, name, None) or member is getattr(Node, name, None)
+        if member is Model.all or (
+            isinstance(member, FunctionType)
+            and not (is_built_in or name.startswith("__") or mark_of(member))
+            and _may_pay(member)
+            and not surroundings.may_use_mutable(member)
+        ):
+            yield name
+
+
+def _may_pay(function: FunctionType) -> bool:
+    """Return whether a function looks as if it only computed a result."""
+    returns = (
+        before.opname != "LOAD_CONST" or before.argval is not None
+        if this.opname == "RETURN_VALUE"
+        else this.opname == "RETURN_CONST" and this.argval is not None
+        for before, this in pairwise(get_instructions(function))
+    )
+    return (
+        any(returns)
+        and not isgeneratorfunction(function)
+        and _EFFECTS.isdisjoint(used_names(function.__code__))
+    )

@@ -1,0 +1,96 @@
+"""Direct runs reuse the result of a helper only where Python would give the same."""
+
+from __future__ import annotations
+
+import pytest
+
+from dscheck import explore
+from plain_python.comparison import Comparison, load_model
+
+SOURCE = """
+from dataclasses import dataclass
+from dscheck import Model, action, always, choose, require, var
+
+VISITED = set()
+
+@dataclass(frozen=True)
+class Item:
+    n: int
+
+class Helped(Model):
+    log: list[Item] = var([])
+    rows: list[list[int]] = var([[]])
+    seen: object = var(None)
+
+    def total(self):
+        return sum(item.n for item in self.log)
+
+    def twice(self):
+        return 2 * self.total()
+
+    def select(self, n):
+        return [item for item in self.log if item.n == n]
+
+    def first(self):
+        return self.log[0] if self.log else None
+
+    def row(self):
+        return self.rows[0]
+
+    def drop(self):
+        return self.log.pop().n if len(self.log) > 1 else -1
+
+    def pick(self):
+        return pick_any() if self.log else 0
+
+    def visit(self):
+        is_new = 0 not in VISITED
+        VISITED.add(0)
+        return is_new
+
+    def describe(self, value):
+        return repr(value)
+
+    @action
+    def add(self, n: range(2)):
+        require(len(self.log) < 3)
+        self.log.append(Item(n))
+
+    @action
+    def look(self):
+        BODY
+
+    @always
+    def is_short(self):
+        return len(self.log) < 5
+
+def pick_any():
+    return choose((1, 2))
+"""
+
+BODIES = {
+    "a change": "a = self.twice(); self.log.append(Item(1)); self.seen = a, self.twice(); self.log.pop()",
+    "after an assignment": "a = self.total(); self.log = self.log[1:]; self.seen = a, self.total()",
+    "a changed result": "self.select(1).append(0); self.seen = len(self.select(1))",
+    "a part of the state": "require(len(self.row()) < 2); self.row().append(self.total())",
+    "a change in some states": "self.seen = self.drop(), self.drop()",
+    "a change that undoes the caller's": "self.log.append(Item(1)); self.seen = self.drop()",
+    "a choice in some states": "self.seen = self.pick(), self.pick()",
+    "a global": "VISITED.clear(); self.seen = self.visit(), self.visit(); VISITED.clear()",
+    "identity": "self.seen = self.first() is (self.log[0] if self.log else None)",
+    "equal arguments": "self.seen = self.describe(choose((1, True, 1.0, (1,), (True,))))",
+    "a mutable argument": "self.seen = self.describe(list(self.log))",
+}
+
+
+@pytest.mark.parametrize("name", BODIES)
+def test_a_helper_gives_what_it_gives_in_python(name):
+    source = SOURCE.replace("BODY", BODIES[name])
+    assert Comparison(source, depends_only_on_contents=True).compare("direct") == []
+
+
+def test_a_method_is_not_run_again_for_the_same_result_of_its_helper(capsys):
+    source = SOURCE.replace("BODY", "require(self.total() > 5 or bool(print('ran')))")
+    with load_model(source) as model:
+        result = explore(model(), direct="on", audit="none")
+    assert (result.states, capsys.readouterr().out.count("ran")) == (15, 4)
