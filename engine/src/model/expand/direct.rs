@@ -60,7 +60,8 @@ impl Expander {
 
     /// Takes a tree's result from its direct runs in the current state. Returns false if there are none.
     fn use_direct_results(&mut self, snapshot: &Snapshot, tree: u32) -> bool {
-        match self.direct_results(snapshot).get(tree, None) {
+        self.direct_results(snapshot);
+        match self.direct_results.get().map_or(&[][..], |results| results.get(tree, None)) {
             [] => return false,
             [only] if only.picks.is_empty() => {
                 let leaf = only.leaf;
@@ -73,7 +74,8 @@ impl Expander {
                     leaf: result.leaf,
                     step_id: UNKNOWN_STEP,
                 });
-                self.branches[tree as usize] = branches.collect();
+                self.branches[tree as usize].clear();
+                self.branches[tree as usize].extend(branches);
                 self.record_branches(tree);
             }
         }

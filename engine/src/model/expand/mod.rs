@@ -491,8 +491,12 @@ impl Expander {
                     picks.push(pick);
                     let observe = |observation| layout.observe(rules, &self.words, observation);
                     let end = rules.forest.walk_to_node(child, observe);
+                    let miss_count = misses.len();
                     self.collect_branches(snapshot, tree, end, picks, branches, misses);
                     picks.pop();
+                    if misses.len() > miss_count && rules.direct.is_direct(tree) {
+                        break; // one direct run covers all branches
+                    }
                 }
             }
         }

@@ -61,8 +61,8 @@ impl StateKey {
     }
 
     /// Returns the (slot, value) writes that turn `before` into this state.
-    pub fn changes_from(&self, before: &StateKey) -> Vec<(u32, u32)> {
-        let (mut old, mut changes) = (before.entries().peekable(), Vec::with_capacity(16));
+    pub fn changes_from(&self, before: &StateKey) -> SmallVec<[(u32, u32); 32]> {
+        let (mut old, mut changes) = (before.entries().peekable(), SmallVec::new());
         for (slot, value) in self.entries() {
             while let Some((cleared, _)) = old.next_if(|&(old_slot, _)| old_slot < slot) {
                 changes.push((cleared, 0));
@@ -202,6 +202,7 @@ fn encode(result: &DirectResult, bytes: &mut Vec<u8>) {
     result.picks.iter().for_each(|&pick| write_varint(bytes, u64::from(pick)));
 }
 
+#[inline]
 fn decode(mut next: impl FnMut() -> u64) -> DirectResult {
     let tree = next() as u32;
     let step = next().checked_sub(1).map(|outcome| outcome as u32);
@@ -210,7 +211,8 @@ fn decode(mut next: impl FnMut() -> u64) -> DirectResult {
         odd if odd % 2 == 1 => Leaf::Outcome((odd / 2) as u32),
         even => Leaf::Raised((even / 2 - 1) as u32),
     };
-    let picks = (0..next()).map(|_| next() as u32).collect();
+    let mut picks = Picks::new();
+    (0..next()).for_each(|_| picks.push(next() as u32));
     DirectResult { tree, step, picks, leaf }
 }
 
@@ -231,7 +233,7 @@ mod tests {
     #[test]
     fn changes_are_the_slots_that_differ() {
         let changes = key(&[0, 2, 7, 0, 1]).changes_from(&key(&[5, 2, 3, 0, 0, 9]));
-        assert_eq!(changes, [(0, 0), (2, 7), (4, 1), (5, 0)]);
+        assert_eq!(changes[..], [(0, 0), (2, 7), (4, 1), (5, 0)]);
     }
 
     #[test]

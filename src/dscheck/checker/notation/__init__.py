@@ -24,6 +24,8 @@ When a method runs:
                    translate the methods of each container into these operations
     held_objects.py, real_objects.py
                    keep the objects that the method has read or assigned, and write them when it returns
+    global_objects.py
+                   does the same for the globals that variables share containers with (find_globals.py)
     codec.py       turns objects with containers into immutable values, and back
     values.py      decides which objects are immutable, and compares and orders them
     precision.py   says whether states record the order of keys (key_order.py) and shared containers

@@ -118,9 +118,11 @@ class DictOrderAudit:
         """Yield what the verdict assumes, if the audit has left out some runs."""
         if self._is_complete:
             return
-        if not self._labels:
-            extent = "not tested" if self._is_cut_short else "tested on a sample"
-            yield f"no method depends on the order of keys, or on `is` between containers ({extent})"
+        if self._is_cut_short and not self._labels:
+            yield "no method depends on the order of keys, or on `is` between containers (not tested)"
+        elif not self._labels:
+            identity = ", or on `is` between containers" if self._varies_identity else ""
+            yield f"no method depends on the order of keys{identity} (tested on a sample)"
         if labels := sorted(self._labels - {IDENTITY}):
             yield f"the order of the keys in {join_with_and(labels)} does not matter (tested on a sample)"
         if IDENTITY in self._labels:
