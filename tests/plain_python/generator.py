@@ -288,6 +288,9 @@ class Draft:
             )
         if "late guards" in self.features and rng.random() < 0.4:
             body.add(f"require({body.read(body.find(self.focus))})")
+        if "helpers" in self.features and rng.random() < 0.5:  # it reads the second only in some states
+            first, second = map(body.read, rng.sample(body.variables, 2))
+            body.add(f"self.seen = bool({first}) {rng.choice(['and', 'or'])} bool({second})")
         return body.lines or ["pass"]
 
     def write_operation(self, body: Body, operation: str) -> None:

@@ -48,6 +48,9 @@ class Helped(Model):
         VISITED.add(0)
         return is_new
 
+    def is_seen(self):
+        return any(item.n == self.seen for item in self.log)
+
     def describe(self, value):
         return repr(value)
 
@@ -71,6 +74,7 @@ def pick_any():
 BODIES = {
     "a change": "a = self.twice(); self.log.append(Item(1)); self.seen = a, self.twice(); self.log.pop()",
     "after an assignment": "a = self.total(); self.log = self.log[1:]; self.seen = a, self.total()",
+    "a variable that it reads in other states": "self.seen = 1; require(self.is_seen()); self.seen = 2",
     "a changed result": "self.select(1).append(0); self.seen = len(self.select(1))",
     "a part of the state": "require(len(self.row()) < 2); self.row().append(self.total())",
     "a change in some states": "self.seen = self.drop(), self.drop()",

@@ -1,8 +1,11 @@
 //! Caches the results of *helpers*: the methods of a model or node that its steps and properties call.
 //!
 //! A call with immutable arguments has a decision tree over the variables that it reads, as in `memo`. Its
-//! result is reused while the run has not changed these. The caller's own tree then has only that result, so
-//! `require(self.total() < 9)` is the same in all states with the same total.
+//! result is reused while the run has not changed these.
+//!
+//! If the run has changed nothing at all, the caller's own tree has only that result, and not the reads behind
+//! it. So `require(self.total() < 9)` is the same in all states with the same total. After any change that
+//! would be wrong, since in other states the helper may read the changed variable.
 //!
 //! A helper is *retired*, and runs at every call, once it has made a choice, has had an effect, or has taken
 //! or returned a container other than a new list; and also if its results are seldom reused.
@@ -169,23 +172,34 @@ impl DirectState {
         Some(number)
     }
 
+    /// Returns the variables that the run has changed or assigned.
+    fn list_changed(&self, py: Python<'_>) -> PyResult<Vec<u32>> {
+        let mut changed = Vec::new();
+        for &cell in &self.objects.used {
+            changed.extend((!self.is_unchanged(py, cell)?).then_some(cell));
+        }
+        Ok(changed)
+    }
+
     /// Looks a call up, and notes the reads of a result that is found.
     fn look_up(&mut self, py: Python<'_>, call: u32) -> PyResult<Lookup> {
         let mut node = self.helpers.cache.calls[call as usize].root;
-        let is_constant = matches!(node, Some(Node::End(_)));
+        let notes_result = matches!(node, Some(Node::Branch(..)))
+            && !self.reads.scope.is_helper
+            && self.list_changed(py)?.is_empty();
+        // The tree of a helper has only cells. If the call is not found, it reads these next anyway.
         while let Some(Node::Branch(Read::Cell(cell), id)) = node {
-            if !self.is_unchanged(py, cell)? {
-                return Ok(Lookup::Outdated);
-            }
-            // The tree of a helper has only cells. If the call is not found, it reads these next anyway.
-            if self.reads.scope.is_helper {
+            if !notes_result {
+                if !self.is_unchanged(py, cell)? {
+                    return Ok(Lookup::Outdated);
+                }
                 self.note_read(cell);
             }
             let version = self.version(cell);
             node = self.helpers.cache.edges.follow(id, version);
         }
         let Some(Node::End(result)) = node else { return Ok(Lookup::Missing) };
-        if !is_constant && !self.reads.scope.is_helper {
+        if notes_result {
             self.reads.push_once(Read::Call(call), result);
         }
         let found = &mut self.helpers.cache.calls[call as usize];
@@ -256,17 +270,18 @@ impl DirectState {
         method: &Bound<'py, PyAny>,
         arguments: &Bound<'py, PyTuple>,
     ) -> PyResult<Bound<'py, PyAny>> {
-        let (py, mut state, mut changed) = (this.py(), this.try_borrow_mut()?, Vec::new());
-        for &cell in &state.objects.used {
-            changed.extend((!state.is_unchanged(py, cell)?).then_some(cell));
-        }
+        let (py, mut state) = (this.py(), this.try_borrow_mut()?);
+        let changed = state.list_changed(py)?;
         let (choices, enclosing) = (state.arities.len(), state.reads.begin_helper());
         drop(state);
         let result = method.call1(arguments);
         let state = &mut *this.try_borrow_mut()?;
         let added =
             result.as_ref().map_or(Ok(None), |result| state.add_result(call, result, &changed, choices));
-        let read = added.as_ref().ok().and_then(|number| number.filter(|_| !enclosing.is_helper));
+        let read = added
+            .as_ref()
+            .ok()
+            .and_then(|number| number.filter(|_| !enclosing.is_helper && changed.is_empty()));
         let is_constant = state.reads.list().is_empty();
         state.reads.end_helper(enclosing, read.is_none());
         if let Some(number) = read.filter(|_| !is_constant) {

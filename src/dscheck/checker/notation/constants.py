@@ -97,19 +97,23 @@ def freeze(value: Any, context: str) -> Any:
     # A `NotAValue`, such as a set variable, refers to a part of the state, and so cannot be a constant.
     if isinstance(value, NotAValue):
         raise ModelError(f"{context}: {value!r} is {value._invalid_reason}")
+    constant: _Constant
     if type(value) is list:
-        return ReadOnlyList(freeze(item, context) for item in value)
-    if type(value) is dict:
-        return ReadOnlyDict({key: freeze(item, context) for key, item in value.items()})
-    if type(value) is set:
-        return ReadOnlySet(value)
-    return value
+        constant = ReadOnlyList(freeze(item, context) for item in value)
+    elif type(value) is dict:
+        constant = ReadOnlyDict({key: freeze(item, context) for key, item in value.items()})
+    elif type(value) is set:
+        constant = ReadOnlySet(value)
+    else:
+        return value
+    constant._holder = context
+    return constant
 
 
-def _reject_change(self: object, *_: object, **__: object) -> NoReturn:
+def _reject_change(self: Any, *_: object, **__: object) -> NoReturn:
     raise ModelError(
-        f"{self!r} is read-only after setup, because the checker would not see it change; "
-        "declare state with var(...), durable(...) or volatile(...)"
+        f"{self!r} is read-only after setup, because the checker would not see {self._holder} change; "
+        "change a deepcopy(...) of it, or declare state with var(...), durable(...) or volatile(...)"
     )
 
 
@@ -117,6 +121,8 @@ class _Constant:
     """A read-only container, whose copies are ordinary ones."""
 
     _builtin_class: ClassVar[type[Any]]
+    _holder = "it"
+    """The attribute that has it, for messages."""
 
     def __copy__(self) -> Any:
         return self._builtin_class(self)
