@@ -9,7 +9,7 @@ from plain_python.comparison import Comparison, load_model
 
 SOURCE = """
 from dataclasses import dataclass
-from dscheck import Model, action, always, choose, require, var
+from dscheck import Model, action, always, before, choose, every_step, require, var
 
 VISITED = set()
 
@@ -63,6 +63,8 @@ class Helped(Model):
     def look(self):
         BODY
 
+    # MORE
+
     @always
     def is_short(self):
         return len(self.log) < 5
@@ -98,3 +100,11 @@ def test_a_method_is_not_run_again_for_the_same_result_of_its_helper(capsys):
     with load_model(source) as model:
         result = explore(model(), direct="on", audit="none")
     assert (result.states, capsys.readouterr().out.count("ran")) == (15, 4)
+
+
+@pytest.mark.parametrize(("limit", "verdict"), [(5, "violated"), (6, "holds")])
+def test_a_step_property_is_reused_only_for_the_same_two_states(limit, verdict):
+    check = f"@every_step\n    def check(self): return before(lambda: len(self.log)) + self.total() < {limit}"
+    source = SOURCE.replace("BODY", "self.log = self.log[:-2]").replace("# MORE", check)
+    comparison = Comparison(source, depends_only_on_contents=True)
+    assert (comparison.expected.verdict, comparison.compare("direct")) == (verdict, [])

@@ -100,12 +100,13 @@ impl Dispatcher {
                 state.forget_versions();
             }
             state.load(py, &query.state)?;
+            state.earlier_versions.clear();
             state.helpers.run = uses_memo.then(|| (self.run.clone_ref(py), self.raised.clone_ref(py)));
         }
         for &tree in &query.trees {
             answer(self, tree, None)?;
         }
-        // A step property runs in the state after the step, and reads two states, which the caches cannot.
+        // A step property runs in the state after the step, and reads two states, which cached helpers cannot.
         self.state.try_borrow_mut(py)?.helpers.run = None;
         for (outcome, tree, successor) in &query.steps {
             self.state.try_borrow_mut(py)?.load(py, successor)?;
@@ -124,6 +125,7 @@ impl Dispatcher {
             let (version, id) = match node {
                 Node::End(reply) => return Ok(Some(reply)),
                 Node::Branch(Read::Cell(cell), id) => (Some(state.version(cell)), id),
+                Node::Branch(Read::EarlierCell(cell), id) => (Some(state.earlier_version(py, cell)?), id),
                 Node::Branch(Read::Slot(slot), id) => (Some(state.numbers[slot as usize]), id),
                 Node::Branch(Read::Call(call), id) => {
                     if state.find_last_result(call).is_none() {
@@ -172,14 +174,14 @@ impl Dispatcher {
         uses_memo: bool,
         results: &mut Vec<DirectResult>,
     ) -> PyResult<()> {
-        let (py, first, uses_memo) = (executor.py(), results.len(), uses_memo && step.is_none());
+        let (py, first) = (executor.py(), results.len());
         let result = |leaf| DirectResult { tree, step, picks: Picks::new(), leaf };
         if self.disabled_in.get(tree as usize) == Some(&self.round) {
             results.push(result(Leaf::Disabled));
             return Ok(());
         }
         if let Some(reply) = if uses_memo { self.find_reply(py, tree)? } else { None } {
-            self.memo.reuse(tree, reply, results);
+            self.memo.reuse(tree, step, reply, results);
             return Ok(());
         }
         self.state.try_borrow_mut(py)?.begin_call();

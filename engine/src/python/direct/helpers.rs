@@ -226,7 +226,7 @@ impl DirectState {
             match read {
                 Read::Cell(cell) if changed.contains(&cell) => return Ok(None),
                 Read::Cell(cell) => is_pure = is_pure && self.is_unchanged(py, cell)?,
-                Read::Slot(_) | Read::Call(_) => is_pure = false,
+                _ => is_pure = false,
             }
         }
         let number = if is_pure { self.number_result(result) } else { None };

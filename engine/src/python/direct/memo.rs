@@ -110,9 +110,9 @@ impl Memo {
     }
 
     /// Appends the results of a reply that was found in a tree.
-    pub fn reuse(&mut self, tree: u32, reply: Reply, results: &mut Vec<DirectResult>) {
+    pub fn reuse(&mut self, tree: u32, step: Option<u32>, reply: Reply, results: &mut Vec<DirectResult>) {
         self.trees[tree as usize].hits += 1;
-        let result = |(picks, leaf)| DirectResult { tree, step: None, picks, leaf };
+        let result = |(picks, leaf)| DirectResult { tree, step, picks, leaf };
         match reply {
             Reply::Only(leaf) => results.push(result((Picks::new(), leaf))),
             Reply::Range(start, end) => {

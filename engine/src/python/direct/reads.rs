@@ -4,6 +4,8 @@
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Read {
     Cell(u32),
+    /// A cell in the state before the step, which a step property has read.
+    EarlierCell(u32),
     Slot(u32),
     /// The result of a helper, by the number of the call in `Helpers`.
     Call(u32),

@@ -108,6 +108,10 @@ pub struct DirectState {
     state: StateKey,
     /// While a step property runs: the state before the step or, during `before(...)`, the one after it.
     pub other_state: Option<StateKey>,
+    /// Whether `before(...)` is running.
+    is_earlier: bool,
+    /// By cell: the versions in the state before the step that were needed so far.
+    pub earlier_versions: FastMap<u32, u32>,
     /// Counts the moves to a state.
     #[pyo3(get)]
     pub loads: u64,
@@ -186,6 +190,17 @@ impl DirectState {
         *self.cells[number].version.insert(version)
     }
 
+    /// Returns the version of a cell in the state before the step. No run may be in progress.
+    pub fn earlier_version(&mut self, py: Python<'_>, number: u32) -> PyResult<u32> {
+        if let Some(&version) = self.earlier_versions.get(&number) {
+            return Ok(version);
+        }
+        self.switch_state(py)?;
+        let version = self.version(number);
+        self.earlier_versions.insert(number, version);
+        self.switch_state(py).map(|_| version)
+    }
+
     /// Frees the numbers of versions. No run may be in progress.
     pub fn forget_versions(&mut self) {
         self.versions = FastMap::default();
@@ -215,7 +230,10 @@ impl DirectState {
 
     #[inline]
     pub fn note_read(&mut self, number: u32) {
-        if self.reads.is_new(number) {
+        if self.is_earlier {
+            let version = self.version(number);
+            self.reads.push_once(Read::EarlierCell(number), version);
+        } else if self.reads.is_new(number) {
             let version = self.version(number);
             self.reads.push(Read::Cell(number), version);
         }
@@ -456,6 +474,8 @@ impl DirectState {
             sharing,
             state: StateKey::default(),
             other_state: None,
+            is_earlier: false,
+            earlier_versions: FastMap::default(),
             loads: 0,
             numbers: Vec::new(),
             python_numbers: numbers,
@@ -556,6 +576,7 @@ impl DirectState {
     fn switch_state(&mut self, py: Python<'_>) -> PyResult<bool> {
         let Some(other) = self.other_state.take() else { return Ok(false) };
         self.other_state = Some(self.state.clone());
+        self.is_earlier = !self.is_earlier;
         swap(&mut self.objects, &mut self.other_objects);
         self.load(py, &other).map(|()| true)
     }
@@ -595,6 +616,7 @@ impl DirectState {
     /// Returns the value of a slot that belongs to no cell.
     #[pyo3(signature = (slot, /))]
     fn read_slot<'py>(&mut self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
+        self.reads.scope.has_other_reads |= self.is_earlier;
         self.reads.push_once(Read::Slot(slot), self.numbers[slot as usize]);
         self.value(py, slot)
     }

@@ -14,7 +14,7 @@ contents in its `Links` (real_objects.py), and each run fills the real objects w
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, is_dataclass
 from threading import RLock
@@ -59,6 +59,9 @@ class Globals:
 
     def __init__(self, layout: Layout) -> None:
         self.kept: list[Global] = []
+        self.filled: list[Any] = []
+        """The containers of the kept globals that runs fill: the outermost ones, and those that are in
+        another global too. The others are thawed like any container."""
         self._watched: list[Global] = []
         self._by_id: dict[int, Global] = {}
         """By the id of each of its containers, each watched global."""
@@ -105,6 +108,9 @@ class Globals:
         for one in self.kept:  # another name for a kept container sees its contents anyway
             for part in one.containers:
                 self._by_id.pop(id(part), None)
+        self.filled = [
+            part for one in self.kept for part in _list_named_parts(one, {*self._of_code, *self.kept} - {one})
+        ]
         sharing.list_globals({address: one.site for address, one in self._by_id.items()})
 
     def find(self, container: object) -> Global | None:
@@ -166,6 +172,13 @@ def copy_constant(value: Any) -> Any:
         copy = run.bindings.open_heap(layout).thaw(packed, source.site) if source else packed.thaw()
         copies[id(value)] = value, copy
     return copies[id(value)][1]
+
+
+def _list_named_parts(kept: Global, others: Iterable[Global]) -> list[Any]:
+    """Return the containers of a global that code can reach other than through one of its containers."""
+    nested = {id(part) for container in kept.containers for part in list_containers(container)[:-1]}
+    nested -= {id(part) for other in others for part in other.containers}
+    return [container for container in kept.containers if id(container) not in nested]
 
 
 def _list_distinct(value: object) -> list[Any]:

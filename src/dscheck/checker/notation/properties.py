@@ -23,7 +23,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from inspect import isfunction
-from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeAlias, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, NoReturn, TypeAlias, TypeVar, overload
 
 from dscheck._compat.catalogue import list_renamed_methods, with_former_name
 from dscheck._compat.translation import translate_name
@@ -138,7 +138,8 @@ def before(look: Callable[[], T]) -> T:
             f"before({look!r}) was given a value from the state after the step; write before(lambda: ...) "
             "around it"
         )
-    return cast(T, require_run("before(...)").evaluate_before(look))
+    result: T = require_run("before(...)").evaluate_before(look)
+    return result
 
 
 def lemma(function: Property) -> Property:

@@ -38,10 +38,10 @@ class Links:
     variables: tuple[tuple[Any, str], ...]
     """The node, or None for the model, and the name of each."""
     objects: Packed
-    """A tuple with the object of each variable and global, and then with each container of the globals."""
+    """A tuple with the object of each variable and global, and then with each of `Globals.filled`."""
     globals: tuple[str, ...] = ()
     positions: tuple[int, ...] = ()
-    """The number of each container of the globals, among all containers in `objects`."""
+    """The number of each of the latter, among all containers in `objects`."""
 
     def __repr__(self) -> str:
         paths: dict[int, list[str]] = {}
@@ -109,7 +109,7 @@ def load_links(run: Run, layout: Layout) -> None:
         return
     owners = [(layout.model if node is None else node, name) for node, name in links.variables]
     targets = tuple(Target(owner, getattr(type(owner), name)) for owner, name in owners)
-    filled = dict(zip(links.positions, _list_kept(layout), strict=True))
+    filled = dict(zip(links.positions, layout.globals.filled, strict=True))
     for container in filled.values():
         if type(container) is set:
             container.clear()  # its order of iteration must not depend on its former members
@@ -121,10 +121,6 @@ def load_links(run: Run, layout: Layout) -> None:
             bindings.real[target] = held
 
 
-def _list_kept(layout: Layout) -> list[Any]:
-    return [container for one in layout.globals.kept for container in one.containers]
-
-
 def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
     """Find the variables that share containers, and return a function that writes them as the links."""
     held: dict[tuple[Any, str], Any] = {}
@@ -133,7 +129,7 @@ def _prepare_links(run: Run, layout: Layout, place: Place) -> Write:
         if variable.owner.layout is layout:
             held[None if variable.owner is layout.model else variable.owner, variable.name] = value
     containers = {variable: list_containers(value) for variable, value in held.items()}
-    kept, of_globals = layout.globals.kept, _list_kept(layout)
+    kept, of_globals = layout.globals.kept, layout.globals.filled
     counts = Counter(
         id(part) for listed in (*containers.values(), *map(list_containers, of_globals)) for part in listed
     )

@@ -132,6 +132,8 @@ def detach(result: Any) -> Any:
     """
     if type(result) in _PLAIN:
         return result
+    if type(result) in (list, tuple) and all(map(_PLAIN.__contains__, map(type, result))):
+        return result[:]
     if isroutine(result) or isinstance(result, Iterator):
         _reject_lazy(result)
     # Walk through everything that the result refers to, to reject lazy parts and to find dict views.
