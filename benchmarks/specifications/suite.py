@@ -110,6 +110,44 @@ def _configure_paxos_commit(rm_count: int, acceptor_count: int, ballots: int) ->
     """
 
 
+def _configure_elevator(persons: int, elevators: int, floor_count: int) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Person = {_format_model_values("p", persons)} FloorCount = {floor_count}
+            Elevator = {_format_model_values("e", elevators)}
+        INVARIANTS TypeInvariant SafetyInvariant
+    """
+
+
+def _configure_allocator(clients: int, resources: int) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Clients = {_format_model_values("c", clients)}
+            Resources = {_format_model_values("r", resources)}
+        INVARIANTS TypeInvariant ResourceMutex Invariant
+    """
+
+
+def _configure_write_through_cache(procs: int, addresses: int, values: int, qlen: int) -> str:
+    return f"""
+        INIT Init NEXT Next
+        CONSTANTS Proc = {_format_model_values("p", procs)} Adr = {_format_model_values("a", addresses)}
+            Val = {_format_model_values("v", values)} NoVal = NoVal QLen = {qlen}
+            Send <- MCSend Reply <- MCReply InitMemInt <- MCInitMemInt
+        INVARIANTS TypeInvariant Coherence LM_Inner_TypeInvariant
+    """
+
+
+def _configure_acp_nb(n: int) -> str:
+    return f"""
+        INIT InitNB NEXT progNNB
+        CONSTANTS participants = {_format_model_values("p", n)} yes = yes no = no
+            waiting = waiting notsent = notsent undecided = undecided commit = commit abort = abort
+        INVARIANT TypeInvNB
+        PROPERTIES AC1 AC2 AC3_1 AC4_alt
+    """
+
+
 def _configure_isr(max_version: int) -> str:
     return f"INIT Init NEXT Next CONSTANTS MaxVersion = {max_version} MaxOffset = 2 INVARIANT Holds"
 
@@ -160,6 +198,34 @@ CASES: Final = (
         _configure_paxos_commit,
         full=Size({"rm_count": 1, "acceptor_count": 4, "ballots": 3}, 615_227),
         small=Size({"rm_count": 1, "acceptor_count": 3, "ballots": 2}, 1_461),
+    ),
+    Case(
+        "elevator",
+        "MultiCarElevator/Elevator.tla",
+        _configure_elevator,
+        full=Size({"persons": 3, "elevators": 1, "floor_count": 4}, 388_930),
+        small=Size({"persons": 2, "elevators": 2, "floor_count": 2}, 4_122),
+    ),
+    Case(
+        "allocator",
+        "allocator/AllocatorImplementation.tla",
+        _configure_allocator,
+        full=Size({"clients": 4, "resources": 2}, 316_761),
+        small=Size({"clients": 2, "resources": 2}, 965),
+    ),
+    Case(
+        "write_through_cache",
+        "SpecifyingSystems/CachingMemory/MCWriteThroughCache.tla",
+        _configure_write_through_cache,
+        full=Size({"procs": 2, "addresses": 1, "values": 3, "qlen": 3}, 479_580),
+        small=Size({"procs": 2, "addresses": 1, "values": 2, "qlen": 1}, 5_196),
+    ),
+    Case(
+        "acp_nb",
+        "acp/ACP_NB_TLC.tla",
+        _configure_acp_nb,
+        full=Size({"n": 3}, 730_842),
+        small=Size({"n": 2}, 4_284),
     ),
     Case(
         "lists_of_dicts",

@@ -344,7 +344,8 @@ def test_rejects_state_access_outside_of_a_run(misuse: Callable[[], object], sub
         (
             lambda: MODEL.servers.append(S1),
             "[s1, s2, s3] is read-only after setup, because the checker would not see Protocol.servers "
-            "change; change a deepcopy(...) of it, or declare state with var(...), durable(...) or volatile(...)",
+            "change; change a deepcopy(...) of it, or declare state with var(...), durable(...) or "
+            "volatile(...)",
         ),
         (
             lambda: MODEL.make(Server, 1, "t"),
