@@ -7,8 +7,9 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBool, PyTuple};
 use smallvec::SmallVec;
 
+use super::objects::Thawed;
 use super::slots::{Part, Parts, Slot, Written};
-use super::state::{Cell, DirectState, Form, Thawed, needs_tracking};
+use super::state::{Cell, DirectState, Form, needs_tracking};
 use crate::model::rules::Outcome;
 use crate::python::values::classes::{Class, Kind, hooks, strip_common};
 use crate::python::values::encoder::Observer;

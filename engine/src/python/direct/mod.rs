@@ -4,11 +4,12 @@
 //! first reads it, and compared with its snapshots when the method has ended:
 //!
 //! ```text
-//! self.log                 `access` finds the cell, and `state` builds a list from its slot
+//! self.log                 `access` finds the cell, and `objects` builds a list from its slot
 //! self.log.append(entry)   is a call of the built-in method, which the engine does not see
-//! return                   `commit` freezes the list into a write of that slot; `state` undoes the change
+//! return                   `commit` freezes the list into a write of that slot; `objects` undoes the change
 //! ```
 //!
+//! * `state` has the cells and slots.
 //! * `batch` has the runs that a search asks for.
 //! * `dispatcher` calls their methods, once for each combination of their choices.
 //! * `memo` reuses the result of a method in states that agree in all that it has read, which `reads` records.
@@ -22,6 +23,7 @@ mod commit;
 mod dispatcher;
 mod helpers;
 mod memo;
+mod objects;
 mod portable;
 mod reads;
 mod slots;

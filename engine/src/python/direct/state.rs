@@ -1,33 +1,28 @@
 //! `DirectState`: one state of a model, whose variables are thawed on demand.
 //!
-//! A thawed cell is kept for later runs and states, for as long as its *version* stays the same. That is the
-//! number in its slot or, if it has several slots, a number for their contents.
+//! The *version* of a cell is the number in its slot or, if it has several slots, a number for their contents.
 
-use std::mem::{swap, take};
-use std::ops::Range;
+use std::mem::swap;
 use std::sync::{Arc, RwLock};
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::{PyList, PySet, PyTuple};
+use pyo3::types::{PyList, PyTuple};
 use pyo3::{PyTraverseError, PyVisit, intern};
 use smallvec::SmallVec;
 
 use super::NeedsTracking;
 use super::commit::Buffers;
 use super::helpers::Helpers;
+use super::objects::{Objects, Thawed};
 use super::reads::{Read, Reads};
 use super::slots::{Part, Parts, Slot};
 use crate::model::rules::{RuleSet, StateKey};
 use crate::python::rules::Rules;
-use crate::python::values::classes::{Class, Kind};
-use crate::python::values::heap::{Change, Snapshots};
-use crate::python::values::packed::{Packed, Recorder};
-use crate::python::values::sharing::{Sharing, Site, Step};
+use crate::python::values::classes::Class;
+use crate::python::values::heap::Change;
+use crate::python::values::sharing::{Sharing, Site};
 use crate::util::hashing::FastMap;
-
-/// How many parts of a cell's previous object are searched for one that can be used again.
-const MAX_SKIPPED_PARTS: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Form {
@@ -62,42 +57,8 @@ pub struct Cell {
     pub entries: Vec<(Py<PyAny>, u32)>,
     table: Option<u32>,
     /// For a set: all possible members in canonical order, if they are known.
-    universe: Option<Py<PyTuple>>,
+    pub universe: Option<Py<PyTuple>>,
     version: Option<u32>,
-}
-
-/// An item, entry or value that was thawed from a `Packed`.
-pub struct ThawedPart {
-    pub object: Py<PyAny>,
-    pub packed: Py<PyAny>,
-    pub site: Site,
-    /// Its containers, among the snapshots of its cell.
-    pub snapshots: Range<usize>,
-}
-
-#[derive(Default)]
-pub struct Thawed {
-    version: Option<u32>,
-    pub object: Option<Py<PyAny>>,
-    pub snapshots: Snapshots,
-    pub parts: Vec<ThawedPart>,
-    /// What the current run has done to it. For a table, this includes its entries.
-    pub change: Change,
-    /// The object that the variable holds in the current run, if that has used it.
-    pub current: Option<Py<PyAny>>,
-    pub is_read: bool,
-    pub is_assigned: bool,
-}
-
-/// The objects of a run.
-#[derive(Default)]
-pub struct Objects {
-    /// By cell.
-    pub thawed: Vec<Thawed>,
-    /// The cells of the variables that the run has read or assigned.
-    pub used: Vec<u32>,
-    /// The containers that it has assigned. Their changes are undone, since they may be globals.
-    borrowed: Snapshots,
 }
 
 #[pyclass(module = "dscheck._engine")]
@@ -131,7 +92,7 @@ pub struct DirectState {
     other_objects: Objects,
     pub buffers: Buffers,
     /// Empty, but with allocated memory.
-    spare: Thawed,
+    pub spare: Thawed,
     pub reads: Reads,
     pub helpers: Helpers,
     /// For each choice of the current run, the index of the option to take; later ones take the first.
@@ -143,12 +104,6 @@ pub struct DirectState {
 
 pub fn needs_tracking<T>() -> PyResult<T> {
     Err(NeedsTracking::new_err(()))
-}
-
-/// Returns whether an object is a built-in or a constant set.
-fn is_unsorted_set(object: &Bound<PyAny>, cell: &Cell) -> bool {
-    let is_sorted = cell.empty.as_ref().is_some_and(|(class, _)| object.get_type().is(&class.built));
-    !is_sorted && object.is_instance_of::<PySet>()
 }
 
 impl DirectState {
@@ -210,24 +165,6 @@ impl DirectState {
         thawed.for_each(|thawed| thawed.version = None);
     }
 
-    /// Returns the object that a variable holds.
-    pub fn read<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
-        self.note_read(number);
-        let (cell, thawed) = (&self.cells[number as usize], &mut self.objects.thawed[number as usize]);
-        if let Some(current) = &mut thawed.current {
-            // An assigned set must iterate in canonical order too.
-            if cell.form == Form::Set && thawed.is_assigned && is_unsorted_set(current.bind(py), cell) {
-                *current = cell.handle.call_method1(py, intern!(py, "wrap_set"), (&*current,))?;
-            }
-            return Ok(current.bind(py).clone());
-        }
-        let object = self.thaw(py, number)?;
-        let thawed = &mut self.objects.thawed[number as usize];
-        (thawed.current, thawed.is_read) = (Some(object.clone().unbind()), true);
-        self.objects.used.push(number);
-        Ok(object)
-    }
-
     #[inline]
     pub fn note_read(&mut self, number: u32) {
         if self.is_earlier {
@@ -237,194 +174,6 @@ impl DirectState {
             let version = self.version(number);
             self.reads.push(Read::Cell(number), version);
         }
-    }
-
-    /// Returns whether a variable is as it was when the run began.
-    pub fn is_unchanged(&self, py: Python<'_>, number: u32) -> PyResult<bool> {
-        let thawed = &self.objects.thawed;
-        let variable = &thawed[number as usize];
-        if variable.is_assigned || !variable.is_read {
-            return Ok(!variable.is_assigned);
-        }
-        for cell in self.cells[number as usize].entries.iter().map(|(_, entry)| *entry).chain([number]) {
-            if !thawed[cell as usize].snapshots.is_unchanged(py)? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
-    fn value<'py>(&self, py: Python<'py>, slot: u32) -> PyResult<Bound<'py, PyAny>> {
-        self.slots[slot as usize].values.bind(py).get_item(self.numbers[slot as usize] as usize)
-    }
-
-    fn thaw<'py>(&mut self, py: Python<'py>, number: u32) -> PyResult<Bound<'py, PyAny>> {
-        let version = Some(self.version(number));
-        let thawed = &mut self.objects.thawed[number as usize];
-        if let Some(object) = thawed.object.as_ref().filter(|_| thawed.version == version) {
-            return Ok(object.bind(py).clone());
-        }
-        let (mut former, mut thawed) = (take(thawed), take(&mut self.spare));
-        former.parts.reverse(); // they are taken from the end
-        let object = self.build(py, number, &mut former, &mut thawed)?;
-        former.snapshots.clear();
-        former.parts.clear();
-        self.spare = Thawed { snapshots: former.snapshots, parts: former.parts, ..Thawed::default() };
-        (thawed.version, thawed.object) = (version, Some(object.clone().unbind()));
-        self.objects.thawed[number as usize] = thawed;
-        Ok(object)
-    }
-
-    /// Creates the object of a cell. It may take parts from `former`, the previous one.
-    fn build<'py>(
-        &mut self,
-        py: Python<'py>,
-        number: u32,
-        former: &mut Thawed,
-        thawed: &mut Thawed,
-    ) -> PyResult<Bound<'py, PyAny>> {
-        let cell = &self.cells[number as usize];
-        let Some((class, header)) = &cell.empty else {
-            return self.thaw_part(self.value(py, cell.slots[0])?, cell.site, None, former, thawed);
-        };
-        let (class, site) = (*class, cell.site);
-        let mut children = Vec::with_capacity(64);
-        children.extend(header.iter().map(|child| child.bind(py).clone()));
-        match cell.form {
-            Form::Table => {
-                for position in 0..cell.entries.len() {
-                    let (key, entry) = &self.cells[number as usize].entries[position];
-                    children.push(key.bind(py).clone());
-                    children.push(self.thaw(py, *entry)?);
-                }
-            }
-            Form::Set => children.extend(self.list_members(py, cell).into_iter().map(|(_, member)| member)),
-            Form::Dict => {
-                let mut entries = Vec::new();
-                for (slot, key) in self.list_members(py, cell) {
-                    let entry = self.value(py, slot)?;
-                    let position: usize = if cell.has_positions { entry.get_item(1)?.extract()? } else { 0 };
-                    entries.push((position, key, entry.get_item(0)?));
-                }
-                entries.sort_by_key(|(position, ..)| *position);
-                for (_, key, value) in entries {
-                    let value = self.thaw_part(value, site, Some(Step::Key(&key)), former, thawed)?;
-                    children.extend([key, value]);
-                }
-            }
-            _ => {
-                let items = self.value(py, cell.slots[0])?.getattr(intern!(py, "items"))?;
-                for item in items.cast::<PyTuple>()? {
-                    children.push(self.thaw_part(item, site, Some(Step::Any), former, thawed)?);
-                }
-            }
-        }
-        let object = match former.object.take().map(|object| object.into_bound(py)) {
-            Some(set) if class.kind == Kind::Set => class.refill(&set, &children).map(|()| set)?,
-            _ => class.build(py, &children)?,
-        };
-        if class.kind == Kind::Set {
-            let order = match &self.cells[number as usize].universe {
-                Some(universe) => universe.bind(py).clone(),
-                None => PyTuple::new(py, &children)?,
-            };
-            object.setattr(intern!(py, "_order"), order)?;
-        }
-        thawed.snapshots.add_built(&object, class, site, &children)?;
-        Ok(object)
-    }
-
-    /// Returns the slots and the elements or keys of a set or dict, in canonical order.
-    fn list_members<'py>(&self, py: Python<'py>, cell: &Cell) -> Vec<(u32, Bound<'py, PyAny>)> {
-        let member = |slot: u32| Some((slot, self.slots[slot as usize].member.as_ref()?.bind(py).clone()));
-        let mut members = Vec::with_capacity(cell.present.len());
-        members.extend(cell.present.iter().copied().filter_map(member));
-        members.sort_unstable_by_key(|(slot, _)| self.slots[*slot as usize].rank);
-        members
-    }
-
-    /// Thaws a stored value, which is at `site` or one `step` below it.
-    fn thaw_part<'py>(
-        &self,
-        value: Bound<'py, PyAny>,
-        site: Site,
-        step: Option<Step>,
-        former: &mut Thawed,
-        thawed: &mut Thawed,
-    ) -> PyResult<Bound<'py, PyAny>> {
-        let Ok(packed) = value.cast_exact::<Packed>() else { return Ok(value) };
-        let sharing = &mut *self.sharing.try_borrow_mut(value.py())?;
-        let (site, first) =
-            (step.map_or(Ok(site), |step| sharing.child(site, step))?, thawed.snapshots.all.len());
-        let is_same = |part: &ThawedPart| part.packed.is(&value) && part.site == site;
-        let object = if let Some(index) = former.parts.iter().rev().take(MAX_SKIPPED_PARTS).position(is_same)
-        {
-            let part = former.parts.remove(former.parts.len() - 1 - index);
-            thawed.snapshots.copy_from(value.py(), &former.snapshots, part.snapshots);
-            part.object.into_bound(value.py())
-        } else {
-            let mut recorder =
-                Recorder { sharing, snapshots: &mut thawed.snapshots, merge: None, targets: None };
-            packed.get().thaw_at(value.py(), Some((&mut recorder, site)))?
-        };
-        let snapshots = first..thawed.snapshots.all.len();
-        thawed.parts.push(ThawedPart {
-            object: object.clone().unbind(),
-            packed: value.unbind(),
-            site,
-            snapshots,
-        });
-        Ok(object)
-    }
-
-    /// Finds the containers that the run has changed. An assignment counts as any change.
-    pub fn compare(&mut self, py: Python<'_>) -> PyResult<Change> {
-        let (sharing, stack) = (&mut *self.sharing.try_borrow_mut(py)?, &mut Vec::new());
-        let (mut total, thawed) = (Change::None, &mut self.objects.thawed);
-        for number in self.objects.used.iter().map(|&number| number as usize) {
-            if thawed[number].is_read {
-                let mut change = thawed[number].snapshots.compare(py, sharing, stack)?;
-                for (_, entry) in &self.cells[number].entries {
-                    let entry = &mut thawed[*entry as usize];
-                    entry.change = entry.snapshots.compare(py, sharing, stack)?;
-                    change = change.max(entry.change);
-                }
-                thawed[number].change = change;
-            }
-            total = total.max(if thawed[number].is_assigned { Change::Any } else { thawed[number].change });
-        }
-        Ok(total)
-    }
-
-    /// Undoes the assignments of the run, and the changes that `compare` has found.
-    pub fn undo(&mut self, py: Python<'_>) -> PyResult<()> {
-        let (Objects { thawed, used, borrowed }, stack) = (&mut self.objects, &mut Vec::new());
-        // A borrowed container may be part of a variable too. Restoring it then outdates the comparison.
-        let is_outdated =
-            !borrowed.all.is_empty() && borrowed.compare(py, &mut Sharing::default(), stack)? != Change::None;
-        borrowed.restore(py, stack)?;
-        borrowed.clear();
-        for number in used.drain(..) {
-            let variable = &mut thawed[number as usize];
-            (variable.current, variable.is_read, variable.is_assigned) = (None, false, false);
-            if variable.change == Change::None && !is_outdated {
-                continue;
-            }
-            for cell in self.cells[number as usize].entries.iter().map(|(_, entry)| *entry).chain([number]) {
-                let cell = &mut thawed[cell as usize];
-                if take(&mut cell.change) == Change::None && !is_outdated {
-                    continue;
-                }
-                if is_outdated {
-                    cell.object = None;
-                    cell.parts.clear();
-                    thawed[number as usize].version = None;
-                } else {
-                    cell.snapshots.restore(py, stack)?;
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Moves to another state.

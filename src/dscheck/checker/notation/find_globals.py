@@ -86,9 +86,7 @@ class NamedObjects:
         for base in cls.__bases__:
             self._add_code(base)
         for name, member in list(vars(cls).items()):
-            is_in_setup = (
-                member in self._setup_methods.get(name, ()) if type(member) is FunctionType else False
-            )
+            is_in_setup = any(member is method for method in self._setup_methods.get(name, ()))
             if not is_in_setup and (not name.startswith("__") or type(member) is FunctionType):
                 self._add(Binding(f"{cls.__name__}.{name}", name, vars(cls), cls))
 

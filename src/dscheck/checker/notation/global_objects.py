@@ -75,13 +75,8 @@ class Globals:
             label = binding.label
             while label in labels:  # modules may have equal names
                 label += "'"
-            attribute = None
-            if (
-                binding.cls
-                and binding.name
-                and label in self._layout.precision.globals
-                and is_constant(value)
-            ):
+            attribute, is_kept = None, label in self._layout.precision.globals
+            if is_kept and binding.cls and binding.name and is_constant(value):
                 attribute, value = (binding.cls, binding.name), pack_whole(value).thaw()
             if binding.name not in _INTERNAL and (containers := _list_distinct(value)):
                 labels.add(label)
@@ -120,7 +115,7 @@ class Globals:
     def check(self, origin: str | None = None, changed: str = "") -> None:
         """Raise `NeedsPrecision` if a stored global was changed.
 
-        `origin` is the site of one that the states show to be changed, at the site `changed`.
+        `origin` names one of which the state has a copy that was changed, at the site `changed`.
         """
         stored = [
             one for one in self._watched if self._layout.sharing.has_moves(one.site) or one.name == origin

@@ -244,9 +244,8 @@ class Run(ABC):
             return
         if self.find_key_orders(holder) is None:  # no value can vary
             layout = holder.owner.layout
-            self.codec_calls += self.bindings.open_heap(layout).thaw_entries(
-                entries, layout.find_site(holder)
-            )
+            heap, site = self.bindings.open_heap(layout), layout.find_site(holder)
+            self.codec_calls += heap.thaw_entries(entries, site)
             return
         for name, value in entries.items():
             entries[name] = self.thaw(value, holder, name)

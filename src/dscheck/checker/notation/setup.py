@@ -146,12 +146,8 @@ def _enumerate_runs(
                 for owner, variable in shared:
                     variable.reset(owner)
                 check_returns_none(name, cast(object, model.setup()))
-                if layout is not None and (
-                    run.bindings.has_containers or run.bindings.changes or layout.precision.globals
-                ):
-                    layout.globals.add_attributes()
-                    run.bindings.changes[layout] = CHANGED
-            run.layout.globals.check()  # an attribute that was changed through a variable is restored now
+                run.list_globals()
+            run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
         except Disabled:  # a `require` failed, or a `choose` had no options
             pass
         else:
@@ -184,6 +180,14 @@ class SetupRun(Run):
         self.sent: list[Message] = []
         self._keys: dict[Collection, dict[Any, None]] = {}
         """The keys of each dict variable that it has written, in their order."""
+
+    def list_globals(self) -> None:
+        """Before the commit: list the attributes that `setup` has created, if a variable may share one."""
+        layout, bindings = self.layout, self.bindings
+        is_needed = bindings.has_containers or bindings.changes or layout.precision.globals
+        if is_needed and not isinstance(layout, DraftLayout):
+            layout.globals.add_attributes()
+            bindings.changes[layout] = CHANGED  # the links have the kept globals, even without a change
 
     def list_orders(self) -> tuple[tuple[Collection, tuple[Any, ...]], ...]:
         """Return the keys of the dict variables whose order is not the one that stands for all."""

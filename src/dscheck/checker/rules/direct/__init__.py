@@ -3,7 +3,7 @@
 A *tracked* run records a footprint, its reads and writes, which the engine reuses in other states. Recording
 is slow, and saves time only if the footprint does apply to other states. If it rarely does, the method runs
 *directly* in the states that its footprints do not cover: on built-in objects, and only once for all states
-that agree in the whole variables that it reads.
+that agree in the whole variables that it reads, and in the results of its helpers.
 
     runner.py            the engine's callbacks, `plan` and `run`
     policy.py            decides which methods run directly
