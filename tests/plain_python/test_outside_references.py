@@ -153,7 +153,9 @@ def test_variables_have_the_built_in_types(direct):
 
         @always
         def has_types(self) -> bool:
-            return type(self.log) is list and all(type(one) is set for one in [self.seen, *self.log])
+            return type(self.log) is list and all(
+                type(one) in (set, frozenset) for one in [self.seen, *self.log]
+            )
 
     result = explore(Typed(), direct=direct)
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2)

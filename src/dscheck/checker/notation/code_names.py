@@ -10,9 +10,9 @@ Names are not resolved, so `count` stands for every function of that name.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dis import get_instructions, opmap
-from itertools import pairwise, takewhile
+from itertools import takewhile
 from types import CodeType, FunctionType
 
 from dscheck.checker.notation.marks import mark_of
@@ -60,15 +60,23 @@ def codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
     return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
 
 
-def compares_with(code: CodeType, names: Collection[str]) -> bool:
-    """Return whether one of these globals is the right operand of a comparison, or the last item of one."""
-    operations = ("IS_OP", "COMPARE_OP", "CONTAINS_OP")
+def list_compared(code: CodeType) -> set[str]:
+    """Return the globals that are the right operand of a comparison, or among the last items of one.
+
+    >>> sorted(list_compared(compile("lambda x: type(x) in (set, list)", "", "eval")))
+    ['list', 'set']
+    """
+    compared: set[str] = set()
     for nested in nested_codes(code):
-        instructions = (one for one in get_instructions(nested) if not one.opname.startswith("BUILD_"))
-        for load, use in pairwise(instructions):
-            if load.opname == "LOAD_GLOBAL" and load.argval in names and use.opname in operations:
-                return True
-    return False
+        loaded: list[str] = []
+        for instruction in get_instructions(nested):
+            if instruction.opname in ("IS_OP", "COMPARE_OP", "CONTAINS_OP"):
+                compared.update(loaded)
+            if instruction.opname == "LOAD_GLOBAL":
+                loaded.append(instruction.argval)
+            elif not instruction.opname.startswith("BUILD_"):
+                loaded = []
+    return compared
 
 
 def bound_names(code: CodeType, operation: str) -> set[str]:

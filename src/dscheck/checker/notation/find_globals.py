@@ -16,11 +16,11 @@ from itertools import chain
 from types import FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import compares_with, find_setup_methods, used_names
+from dscheck.checker.notation.code_names import find_setup_methods, list_compared, used_names
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.user_frames import is_user_code
 
-_CONTAINERS: Final = ("list", "dict", "deque", "set")
+_CONTAINERS: Final = frozenset(("list", "dict", "deque", "set"))
 
 _is_user_file = cache(is_user_code)
 
@@ -99,7 +99,7 @@ class NamedObjects:
             return
         self.names |= (names := used_names(code))
         if "type" in names:
-            self.compared_classes.update(name for name in _CONTAINERS if compares_with(code, (name,)))
+            self.compared_classes |= list_compared(code) & _CONTAINERS
         for name in sorted(names):
             for method in self._setup_methods.get(name, ()):
                 self._add_code(method)
