@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, replace
-from functools import partial, reduce
+from functools import reduce
 from itertools import combinations, product
 
 from dscheck.checker.notation.marks import Declared
-from dscheck.checker.notation.messages import Message
+from dscheck.checker.notation.messages import Message, unseal
 from dscheck.checker.notation.nodes import Node
 from dscheck.checker.notation.values import order
 from oracle.execution import outcomes
@@ -100,7 +100,8 @@ def with_fairness(step: Step, declared: Declared, *events: tuple[object, ...]) -
 def run_method(
     name: str, state: State, network: Network, function: Callable[..., object], *args: object
 ) -> Iterator[Step]:
-    for outcome in outcomes(state, network, partial(function, state.model, *args)):
+    # Each run gets its own copy of a message with containers.
+    for outcome in outcomes(state, network, lambda: function(state.model, *map(unseal, args))):
         yield Step(name, outcome.state, outcome.error, args=args)
 
 

@@ -11,13 +11,16 @@ from dscheck import (
     Model,
     ModelError,
     Node,
+    Reading,
     Verdict,
     action,
     always,
     before,
+    choose,
     every_step,
     explore,
     follow,
+    refines,
     require,
     var,
 )
@@ -181,6 +184,48 @@ def test_a_search_with_kept_globals_resumes(tmp_path):
     model = type("Shallow", (Jobs,), {"create": SHALLOW_COPIES["global"]})
     assert explore(model(), checkpoint=tmp_path, states=4).verdict is not Verdict.VIOLATED
     assert explore(model(), checkpoint=tmp_path).verdict is Verdict.VIOLATED
+
+
+class Log(Model):
+    entries: list[int] = var([])
+    guess: int = var(0)
+
+    @action
+    def pick(self) -> None:
+        self.guess = choose((1, 2))
+
+    @action
+    def add(self) -> None:
+        require(self.entries == EMPTY)
+        self.entries.append(1)
+
+
+def test_a_value_from_a_log_is_copied_for_each_state():
+    readings = [Reading("pick"), Reading(assign={"entries": []}), Reading("add")]
+    log = [{"event": number} for number in range(3)]
+    assert follow(Log(), log, mapping=lambda _, record: readings[record["event"]]).verdict is Verdict.HOLDS
+
+
+@both_kinds_of_runs
+def test_a_refinement_mapping_assigns_a_global_by_value(direct):
+    class Flag(Model):
+        is_set: bool = var(False)
+        ticks: int = var(0)
+
+        @action
+        def tick(self) -> None:
+            require(self.ticks < 3)
+            self.ticks += 1
+
+        @action
+        def raise_flag(self) -> None:
+            self.is_set = True
+
+        @refines(lambda _: Log())
+        def as_log(self, log: Log) -> None:
+            log.entries = [1] if self.ticks >= 0 and self.is_set else EMPTY
+
+    assert explore(Flag(), direct=direct).verdict is Verdict.HOLDS
 
 
 @cache

@@ -88,6 +88,14 @@ def unpack(value: Any) -> Any:
     return value.thaw() if type(value) is Packed else value
 
 
+def copy_value(value: Any) -> Any:
+    """Return a deep copy of an object, or the object itself if a state cannot hold it."""
+    try:
+        return unpack(freeze(value))
+    except InvalidValue:
+        return value
+
+
 def is_constant(value: object) -> bool:
     """Return whether an object is one of a model's read-only lists, dicts and sets."""
     return hasattr(type(value), "_builtin_class")

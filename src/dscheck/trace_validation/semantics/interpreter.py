@@ -23,6 +23,7 @@ from dataclasses import fields, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from dscheck.checker.notation.codec import copy_value
 from dscheck.checker.notation.run import running
 from dscheck.checker.notation.variables import variables_of
 from dscheck.trace_validation.readings import Facts, LogError, Reading
@@ -204,7 +205,7 @@ class Interpreter:
         with running(run := Execution(self.context, dict(state.delta))):
             for path, value in values.items():
                 owner, name = self.variables.find_variable(node, path)
-                setattr(owner, name, value)
+                setattr(owner, name, copy_value(value))  # several states may get this value
                 self.assigned[name] = where
         move = Move(None, where, False, run.old, changed=_list_changed(run), entries=[*run.changed_entries])
         self.observer.note_owners(run)

@@ -14,7 +14,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from dscheck._engine import DirectState
-from dscheck.checker.notation.codec import SortedSet
+from dscheck.checker.notation.codec import SortedSet, copy_value
 from dscheck.checker.notation.held_objects import Target
 from dscheck.checker.notation.items import Items
 from dscheck.checker.notation.run import Collection, Disabled, Place, name_holder
@@ -142,8 +142,13 @@ class Cells:
                     raise Unsupported
                 if not (isinstance(variable, ObjectVariable) and variable.holds_counters):
                     self.state.add_variable(owner, variable, number := self.add(owner, variable))
-                    self.writers[owner][name] = partial(self.state.assign, number)
+                    assign = self.state.assign if encoding is outcomes else self._assign_abstract
+                    self.writers[owner][name] = partial(assign, number)
         self.add_new_slots()
+
+    def _assign_abstract(self, cell: int, value: Any) -> None:
+        """Assign a variable in a refinement mapping, which does not make it share a global."""
+        self.state.assign(cell, copy_value(value) if self.encoding.layout.globals.find(value) else value)
 
     def add(self, owner: Any, variable: Variable, table_key: Hashable = None) -> int:
         cell = Cell(self, owner, variable, table_key)

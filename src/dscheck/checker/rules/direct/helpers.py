@@ -18,6 +18,7 @@ from dscheck.checker.notation.code_names import used_names
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.nodes import Node
+from dscheck.checker.rules.direct.hooks import has_wrapper
 
 if TYPE_CHECKING:
     from dscheck.checker.rules.audits.surroundings import Surroundings
@@ -28,7 +29,8 @@ _EFFECTS: Final = frozenset(("choose", "require", "send", "reply", "broadcast", 
 
 def list_helpers(cls: type, surroundings: Surroundings) -> Iterator[str]:
     """Yield the names of the helpers to cache, in a class of models or nodes."""
-    if surroundings.may_inspect_frames:  # some of its code is unknown
+    # Some of the code may be unknown, and a mutant's result depends on whether a step or a property calls it.
+    if surroundings.may_inspect_frames or has_wrapper():
         return
     members = {name: member for base in reversed(cls.__mro__) for name, member in vars(base).items()}
     for name, member in members.items():

@@ -31,6 +31,10 @@ def wrapping_steps(wrapper: StepWrapper) -> Iterator[None]:
         _wrapper.reset(token)
 
 
+def has_wrapper() -> bool:
+    return _wrapper.get() is not None
+
+
 def wrap_step(model: Model, step: Step) -> Step:
     """Return the function to call for a direct run of a model's step.
 
