@@ -11,6 +11,7 @@ attribute change, and would reuse outdated results. So in an action:
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping
+from copy import deepcopy
 from inspect import get_annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
@@ -123,8 +124,11 @@ class _Constant:
     _holder = "it"
     """The attribute that has it, for messages."""
 
-    def __reduce__(self) -> tuple[Any, ...]:
-        return self._builtin_class, (self._builtin_class(self),)
+    def __copy__(self) -> Any:
+        return self._builtin_class(self)
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Any:
+        return deepcopy(self._builtin_class(self), memo)
 
 
 class ReadOnlyList(_Constant, list[Any]):
@@ -132,11 +136,17 @@ class ReadOnlyList(_Constant, list[Any]):
     append = extend = insert = remove = pop = clear = sort = reverse = _reject_change
     __setitem__ = __delitem__ = __iadd__ = __imul__ = _reject_change
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (list(self),)  # by default, unpickling appends the items
+
 
 class ReadOnlyDict(_Constant, dict[Any, Any]):
     _builtin_class = dict
     update = pop = popitem = clear = setdefault = _reject_change
     __setitem__ = __delitem__ = __ior__ = _reject_change
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (dict(self),)
 
 
 class ReadOnlySet(_Constant, set[Any]):

@@ -30,6 +30,9 @@ from dscheck.checker.notation.run import Collection, Place, Run, current_run, na
 from dscheck.common.errors import ModelError
 from dscheck.common.user_frames import is_user_code
 
+_COPYING_MODULES = ("copy", "dscheck.checker.notation.constants")
+"""A constant container implements `deepcopy` by calling that again."""
+
 uses_live_copies: ContextVar[bool] = ContextVar("copies of nodes are live", default=False)
 
 
@@ -109,7 +112,7 @@ def _is_requested_by_model() -> bool:
     """
     # Find the outermost call in the module `copy`. Its first argument is the whole object to copy.
     frame = sys._getframe(3)  # above `copy_node` and the node's special method
-    while frame.f_back is not None and frame.f_back.f_globals is frame.f_globals:
+    while frame.f_back is not None and frame.f_back.f_globals.get("__name__") in _COPYING_MODULES:
         frame = frame.f_back
     if frame.f_back is None or not _is_user_file(frame.f_back.f_code.co_filename):
         return False
