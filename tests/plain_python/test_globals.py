@@ -238,3 +238,47 @@ def test_an_object_without_a_name_is_refused(direct):
     model = type("Cached", (Jobs,), {"create": lambda _: create_once()})
     with pytest.raises(ModelError, match=r"outside the state in \w+\.jobs\[\*\].*is changed in place"):
         explore(model(), direct=direct)
+
+
+def declare_seeds(seeds: list, read, is_stored_in_setup: bool = False) -> Model:
+    class Seeds(Model):
+        SEEDS = seeds
+        values: list = var([])
+        has_grown = var(False)
+
+        def setup(self) -> None:
+            if is_stored_in_setup:
+                self.values = self.SEEDS
+
+        @action
+        def reset(self) -> None:
+            require(not is_stored_in_setup and not self.values)
+            self.values = read(self)
+
+        @action
+        def grow(self) -> None:
+            require(self.values and not self.has_grown)
+            self.values.append([])
+            self.has_grown = True
+
+        @always
+        def seeds_are_unchanged(self) -> bool:
+            return len(read(self)) == size
+
+    size = len(seeds)
+    return Seeds()
+
+
+@both_kinds_of_runs
+@pytest.mark.parametrize("is_stored_in_setup", [False, True])
+def test_a_constant_that_is_looked_up_by_a_string_is_shared(direct, is_stored_in_setup):
+    model = declare_seeds([1], lambda self: getattr(self, "seeds".upper()), is_stored_in_setup)
+    assert explore(model, direct=direct).verdict is Verdict.VIOLATED
+
+
+@both_kinds_of_runs
+@pytest.mark.parametrize("is_stored_in_setup", [False, True])
+def test_a_change_of_a_constant_that_is_too_large_to_share_is_refused(direct, is_stored_in_setup):
+    model = declare_seeds([[] for _ in range(1001)], lambda self: self.SEEDS, is_stored_in_setup)
+    with pytest.raises(ModelError, match="is changed in place"):
+        explore(model, direct=direct)

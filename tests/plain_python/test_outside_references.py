@@ -163,6 +163,26 @@ def test_variables_have_the_built_in_types(direct):
 
 
 @both_kinds_of_runs
+def test_the_types_of_variables_have_the_built_in_names(direct):
+    class Typed(Model):
+        log: list[set[int]] = var([{1}])
+        seen: set[int] = var({1})
+        terms: dict[int, int] = var({})
+
+        @action
+        def fill(self) -> None:
+            self.terms[1] = 1
+
+        @always
+        def has_types(self) -> bool:
+            held = self.log, self.log[0], self.seen, self.terms
+            return [type(one).__name__ for one in held] == ["list", "set", "set", "dict"]
+
+    result = explore(Typed(), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+
+
+@both_kinds_of_runs
 def test_a_namespace_and_a_bytearray_are_containers(direct):
     class Disk(Model):
         head: SimpleNamespace = var(SimpleNamespace(position=0, page=bytearray(2)))

@@ -60,6 +60,21 @@ def codes_with(code: CodeType, operation: str) -> Iterator[CodeType]:
     return (nested for nested in nested_codes(code) if opmap[operation] in nested.co_code[::2])
 
 
+def calls_type(code: CodeType) -> bool:
+    """Return whether a function uses the built-in `type`, other than as `type(self)`.
+
+    >>> [calls_type(compile(f"lambda self: {x}", "", "eval")) for x in ("type(self)", "type(self.log)")]
+    [False, True]
+    """
+    for nested in nested_codes(code):
+        steps = list(get_instructions(nested))
+        for one, argument, call in zip(steps, steps[1:], steps[2:], strict=False):
+            is_of_self = argument.argval == "self" and call.opname in ("PRECALL", "CALL")
+            if one.opname == "LOAD_GLOBAL" and one.argval == "type" and not is_of_self:
+                return True
+    return False
+
+
 def list_compared(code: CodeType) -> set[str]:
     """Return the globals that are the right operand of a comparison, or among the last items of one.
 

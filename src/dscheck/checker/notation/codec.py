@@ -57,6 +57,9 @@ class SortedSet(SortedSetBase):
         return format_value({*self}) if self else "set()"
 
 
+SortedSet.__name__ = "set"  # for `type(x).__name__` in a model
+
+
 class Proxy(NotAValue):
     """An object through which a tracked run accesses a container, such as a set variable."""
 

@@ -16,11 +16,12 @@ from itertools import chain
 from types import FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import find_setup_methods, list_compared, used_names
+from dscheck.checker.notation.code_names import calls_type, find_setup_methods, list_compared, used_names
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.user_frames import is_user_code
 
-_CONTAINERS: Final = frozenset(("list", "dict", "deque", "set"))
+_LOOKUPS: Final = frozenset(("getattr", "attrgetter", "vars", "__dict__"))
+"""Code that uses one of these can reach an attribute without naming it."""
 
 _is_user_file = cache(is_user_code)
 
@@ -40,10 +41,11 @@ class NamedObjects:
     """What the code of one class of models refers to."""
 
     def __init__(self, model_class: type) -> None:
-        self.names: set[str] = set()
-        """The globals and attributes that steps and properties may name."""
-        self.compared_classes: set[str] = set()
-        """The built-in containers that `type(...)` may be compared with."""
+        self.uses_type = False
+        """Whether `type` may be called on a container."""
+        self.compares_with_set = False
+        """Whether the result may be compared with `set`."""
+        self._names: set[str] = set()
         self._bindings: list[Binding] = []
         # The modules that define the model count as the user's even in an installed package.
         self._modules = {cls.__module__ for cls in model_class.__mro__ if not _is_built_in(cls)}
@@ -61,12 +63,16 @@ class NamedObjects:
                     self._add_code(cls)
         self._walk()
 
+    def may_use(self, name: str) -> bool:
+        """Return whether steps or properties may use a global or an attribute of this name."""
+        return name in self._names or not _LOOKUPS.isdisjoint(self._names)
+
     def list_bindings(self) -> list[tuple[Binding, Any]]:
         """Return the bindings that steps and properties may use, each with its object."""
         return [
             (binding, binding.namespace.get(binding.name))
             for binding in self._bindings
-            if binding.name is None or binding.name in self.names
+            if binding.name is None or self.may_use(binding.name)
         ]
 
     def _is_users(self, module: Any) -> bool:
@@ -97,9 +103,10 @@ class NamedObjects:
                 if type(value) is FunctionType:
                     self._add_code(value)
             return
-        self.names |= (names := used_names(code))
-        if "type" in names:
-            self.compared_classes |= list_compared(code) & _CONTAINERS
+        self._names |= (names := used_names(code))
+        if "type" in names and calls_type(code):
+            self.uses_type = True
+            self.compares_with_set |= "set" in list_compared(code)
         for name in sorted(names):
             for method in self._setup_methods.get(name, ()):
                 self._add_code(method)

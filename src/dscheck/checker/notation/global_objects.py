@@ -88,7 +88,7 @@ class Globals:
             Global(f"{owner}.{name}", value, containers)
             for owner in (self._layout.model, *self._layout.nodes)
             for name, value in vars(owner).items()
-            if name in self._named.names and name not in _INTERNAL and (containers := _list_distinct(value))
+            if self._named.may_use(name) and name not in _INTERNAL and (containers := _list_distinct(value))
         ]
         if attributes or len(self._of_code) < len(self.kept) + len(self._watched):
             self._index(self._of_code + attributes)
@@ -108,9 +108,17 @@ class Globals:
         ]
         sharing.list_globals({address: one.site for address, one in self._by_id.items()})
 
-    def find(self, container: object) -> Global | None:
-        """Return the global that a container belongs to, unless that is kept."""
-        return self._by_id.get(id(container))
+    def is_watched(self, container: object) -> bool:
+        """Return whether a container belongs to a listed global that is not kept."""
+        return id(container) in self._by_id
+
+    def find_site(self, constant: Any, is_setup: bool) -> int | None:
+        """Return the site of a read-only constant. One that only `setup` uses is a literal, and has none."""
+        if listed := self._by_id.get(id(constant)):
+            return listed.site
+        if is_setup and not self._named.may_use(constant._holder.rpartition(".")[2]):
+            return None
+        return self._layout.sharing.add_global(constant._holder)
 
     def check(self, origin: str | None = None, changed: str = "") -> None:
         """Raise `NeedsPrecision` if a stored global was changed.
@@ -163,8 +171,8 @@ def copy_constant(value: Any) -> Any:
         return freeze(value).thaw()
     copies = run.bindings.constants
     if id(value) not in copies:
-        packed, source = freeze(value), layout.globals.find(value)
-        copy = run.bindings.open_heap(layout).thaw(packed, source.site) if source else packed.thaw()
+        packed, site = freeze(value), layout.globals.find_site(value, run.is_setup)
+        copy = packed.thaw() if site is None else run.bindings.open_heap(layout).thaw(packed, site)
         copies[id(value)] = value, copy
     return copies[id(value)][1]
 

@@ -89,7 +89,7 @@ class Layout:
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
         self.globals = Globals(self)
-        self.has_builtin_sets = "set" in find_named_objects(type(model)).compared_classes
+        self.has_builtin_sets = find_named_objects(type(model)).compares_with_set
         """Whether methods get sets of the class `set` itself, which iterate in the order of their hashes."""
         self.links: Place | None = None
         """Holds the variables that share containers; exists only if the precision keeps sharing."""

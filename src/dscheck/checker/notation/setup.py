@@ -51,7 +51,7 @@ def set_up(model: Model) -> None:
             _set_up(model, original_attributes)
 
     # `type(x) is list` is false for a proxy.
-    has_real_objects = bool(find_named_objects(type(model)).compared_classes)
+    has_real_objects = find_named_objects(type(model)).uses_type
     repeat_precisely(attempt, requested.get().join(Precision(has_real_objects=has_real_objects)))
 
 

@@ -148,7 +148,8 @@ class Cells:
 
     def _assign_abstract(self, cell: int, value: Any) -> None:
         """Assign a variable in a refinement mapping, which does not make it share a global."""
-        self.state.assign(cell, copy_value(value) if self.encoding.layout.globals.find(value) else value)
+        is_global = self.encoding.layout.globals.is_watched(value)
+        self.state.assign(cell, copy_value(value) if is_global else value)
 
     def add(self, owner: Any, variable: Variable, table_key: Hashable = None) -> int:
         cell = Cell(self, owner, variable, table_key)
