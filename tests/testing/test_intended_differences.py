@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 import pytest
 
-from dscheck.common.errors import DscheckError
 from testing.checks import assert_fails, assert_passes
 
 pytestmark = pytest.mark.slow
@@ -206,13 +205,9 @@ class Status:
 
 
 @pytest.mark.parametrize("create_owner", [Owner, lambda: next(Receipt.numbers)])
-def test_field_of_a_value_is_left_out_only_if_it_is_no_plain_data(create_owner):
+def test_field_of_a_value_is_left_out_if_it_varies(create_owner):
     class Desk(Till):
         def status(self) -> Status:
             return Status(self.sell().position, create_owner())
 
-    if create_owner is Owner:
-        assert "any value of Status.owner" in assert_passes(Desk, methods=["status"], **PAIR)
-    else:
-        with pytest.raises(DscheckError, match="not deterministic"):
-            assert_passes(Desk, methods=["status"], **PAIR)
+    assert "any value of Status.owner" in assert_passes(Desk, methods=["status"], **PAIR)

@@ -300,7 +300,7 @@ def test_account_names_what_was_left_out(caplog):
     for text in [
         "method total (it always raised TypeError: 'int' object is not iterable)",
         "method stream (its arguments cannot be generated",
-        "method name (its value differs between instances)",
+        "any value of name() is right if the same calls share it",
         "method clear (excluded)",
         "overlapping pairs",
     ]:

@@ -106,7 +106,7 @@ def test_account_names_what_is_not_compared(name):
                 return self._kept, Record(Ticket(0.5)), WRAPPERS[name](Ticket(next(NUMBERS) % 9_973))
 
     account = assert_passes(Office, 1, **PAIR)
-    assert "the data of Kept, Ticket.number is right" in account
+    assert "the data of Kept is right" in account
     assert "any value of Ticket.number is right" in account
 
 

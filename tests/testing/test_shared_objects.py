@@ -304,9 +304,9 @@ class UsesRandomness:
 class SharesClassState:
     seen: list[int] = [0]  # noqa: RUF012 - this is the bug
 
-    def see(self, item: int) -> int:
+    def see(self, item: int) -> list[int]:
         self.seen.append(item)
-        return len(self.seen)
+        return list(self.seen)
 
 
 class NeedsSequence:
@@ -318,7 +318,7 @@ class NeedsSequence:
 @pytest.mark.parametrize(
     ("make", "options", "text"),
     [
-        (UsesRandomness, {}, "is not deterministic"),
+        (UsesRandomness, {}, "no result could be compared"),
         (SharesClassState, {}, "is not deterministic"),
         (NeedsSequence, {}, "put raised TypeError.*annotate the parameters"),
         (dict, {}, "has no public methods written in Python"),

@@ -1,8 +1,8 @@
 """The words in the fields and docstrings of a Python object whose concurrent calls are tested.
 
 `@linearizable` compares the results of concurrent calls with those of a sequential run. If a call returns
-`Stats(size=3, elapsed=0.02)`, then `size` must agree, but `elapsed` need not. These lists recognise the
-fields that need not agree exactly by the words in their names.
+`Stats(size=3, waits=2)`, then `size` must agree, but `waits` need not: it is 0 in every sequential run. These
+lists recognise the fields that depend on how calls overlap by the words in their names.
 """
 
 from __future__ import annotations
@@ -10,19 +10,16 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from dscheck.common.lexicon.times import DURATION_WORDS, TIME_WORDS
 from dscheck.common.lexicon.words import word_set
 
-VOLATILE_WORDS: Final = (
-    (TIME_WORDS - {"t", "datetime"})
-    | DURATION_WORDS
-    | word_set("created started ms ns cache cached hit thread worker owner attempts retries")
-)
-"""Such fields may rightly depend on how calls overlap, which no sequential run can show."""
 ID_WORDS: Final = word_set("id ident uuid uid guid token nonce seq serial")
-"""A generated id. Its value differs between runs, so it only matters which ids are equal."""
+"""A generated id. Overlapping calls may take theirs in any order, so it only matters which ids are equal."""
 CONTENTION_WORDS: Final = word_set("waits waited contended contention contentions stalls")
 """A cumulative statistic of waiting."""
+RETRY_WORDS: Final = word_set("attempts retries")
+"""How often a call has tried, which is more often if another call interferes."""
+CACHE_HIT_WORDS: Final = word_set("cache cached hit")
+"""Whether a call has found its result in a cache."""
 WAIT_VERBS: Final = word_set("wait blocked queued")
 """These name a statistic of waiting only together with one of `STATISTIC_WORDS`, as in `wait_time`."""
 STATISTIC_WORDS: Final = word_set("count total time seconds ms ns duration max")

@@ -11,6 +11,7 @@ methods, properties and operators.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -27,6 +28,7 @@ from dscheck.testing.concurrency.objects.object_graph import Composition
 from dscheck.testing.concurrency.objects.operations import (
     ITERATE,
 )
+from dscheck.testing.concurrency.objects.variations import Variation
 from dscheck.testing.concurrency.options import Options
 from dscheck.testing.concurrency.search.program_check import ProgramChecker
 from dscheck.testing.concurrency.search.programs import CallStrategies
@@ -38,6 +40,14 @@ ARGUMENTS_REMEDY: Final = (
     "arguments={'size': hypothesis.strategies.integers(1, 3)}"
 )
 _UNUSED_REASON: Final = "it is inherited, or may not be meant to be atomic; name it in methods= to use it"
+_RENAMED: Final = "any value of {} is right if the same calls share it"
+_ID_MASK: Final = f"{_RENAMED} (it is named like an id)"
+_MASKS: Final = {
+    Variation.ARBITRARY: "any value of {} is right (it differs between equal runs)",
+    Variation.COUNTER: f"{_RENAMED} (it is new in each run)",
+    Variation.FRESH: f"{_RENAMED} (it is new in each run)",
+    Variation.IN_FIELDS: "only the public attributes of {} matter (by its ==, it differs between equal runs)",
+}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,6 +133,16 @@ class PassedTest:
         too_short = Doubt(f"the time ran out {when} ({hot_spots})", "raise seconds=")
         return (too_short,) if not has_pairs or (was_cut and is_short) else ()
 
+    def _describe_masks(self) -> Iterator[str]:
+        """Yield an assumption for each way in which values were not compared exactly."""
+        names: defaultdict[str, set[str]] = defaultdict(set)
+        for place, variation in self.subject.variations.items():
+            names[_MASKS[variation]].add(str(place))
+        if ids := self.subject.ids - names.get(_MASKS[Variation.ARBITRARY], set()):
+            names[_ID_MASK] = ids
+        for text in sorted(names):
+            yield text.format(", ".join(sorted(names[text])))
+
     def _list_assumptions(self) -> Iterator[str]:
         kinds = ("tasks of one event loop" if tasks else "threads" for tasks in self.phases_use_tasks)
         yield f"clients are {' or '.join(kinds)}"
@@ -130,8 +150,9 @@ class PassedTest:
             yield f"the first use of {', '.join(sorted(kept))} has no race (it cannot be undone between runs)"
         if inexact := self.checker.inexact_statistics:
             yield f"lost updates of {', '.join(sorted(inexact))} do no harm (name them in methods= to check)"
-        if volatile := self.subject.volatile_fields:
-            yield f"any value of {', '.join(sorted(volatile))} is right (it differs between equal runs)"
+        yield from self._describe_masks()
+        if self.checker.statistics.has_raised and "spec" not in self.options:
+            yield "any message of an exception is right (only its class is compared)"
         if uncompared := self.subject.uncompared:
             yield f"in results, the data of {', '.join(sorted(uncompared))} is right (it cannot be compared)"
         yield from sorted(self.subject.assumptions)

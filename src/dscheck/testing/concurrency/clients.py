@@ -36,7 +36,7 @@ from concurrent.futures import Future
 from contextvars import ContextVar
 from copy import deepcopy
 from functools import partial
-from itertools import count, islice
+from itertools import islice
 from operator import attrgetter
 from threading import get_ident
 from typing import Any, Final, NamedTuple
@@ -58,8 +58,8 @@ from dscheck.testing.concurrency.objects.operations import (
     split_call,
     takes_result,
 )
-from dscheck.testing.concurrency.objects.snapshots import Opaque, ResultReader
-from dscheck.testing.concurrency.scheduling.patched_clocks import random_seeds
+from dscheck.testing.concurrency.objects.snapshots import UNREADABLE, Opaque, ResultReader
+from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, current_inputs
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, run_traced
 
@@ -116,6 +116,8 @@ class Client:
         self._enters_contexts, self._keeps_results = enters_contexts, keeps_results
         self.uncompared: set[str] = set()
         """The classes and fields in its results whose data is not compared."""
+        self.ids: set[str] = set()
+        """The fields in its results that are named like ids, and so are compared up to a renaming."""
         self._last_result: Any = LAST
         """The value that is passed for the argument `LAST`. It is `LAST` itself before the first result."""
         self._exits: dict[int, tuple[str, Callable[[], Any]]] = {}
@@ -161,8 +163,7 @@ class Client:
     async def set_up(self, calls: Sequence[MethodCall]) -> None:
         """Make the calls that precede the clients' own, without scheduling points. Ignore their outcomes."""
         clock = self.thread.scheduler.clock
-        # Fixed seeds for `os.urandom` give the setup the same random bytes in every run.
-        random_seeds.set(map("setup {}".format, count()))
+        current_inputs.set(CallInputs("setup"))  # the same random values in every run
         self._keeps_results = any(map(takes_result, calls))
         for call in calls:
             self.thread.scheduler.note_progress()  # restarts the counts that detect endless loops
@@ -187,9 +188,10 @@ class Client:
         except Exception as error:
             reader.uncompared.add(f"the result of {member} (reading it raised {type(error).__name__})")
             text = f"{with_article(type(result).__name__)} (reading it raised {error!r})"
-            return ("unreadable", type(error).__qualname__), text
+            return (UNREADABLE, type(error).__qualname__), text
         finally:
             self.uncompared |= reader.uncompared
+            self.ids |= reader.ids
 
     async def _dispatch(self, name: str, start: Callable[[], Any]) -> Any:
         """Run the coroutine that `start` creates for the member `name`, and return its result.

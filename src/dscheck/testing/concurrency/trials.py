@@ -35,7 +35,7 @@ from dscheck.common.outcome import CheckFailed
 from dscheck.testing.concurrency.accounting import ARGUMENTS_REMEDY, PassedTest
 from dscheck.testing.concurrency.budget import Budget, OutOfTime, RunTooLong, Work, convert_runs
 from dscheck.testing.concurrency.checking.linearization import Criterion
-from dscheck.testing.concurrency.checking.replays import NondeterminismError
+from dscheck.testing.concurrency.checking.repeatability import NondeterminismError
 from dscheck.testing.concurrency.checking.specification_oracle import create_specification_oracle
 from dscheck.testing.concurrency.clients import NeedsLoop
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
@@ -53,7 +53,7 @@ from dscheck.testing.concurrency.objects.operations import (
     Program,
     get_setup,
 )
-from dscheck.testing.concurrency.objects.result_fields import VolatileFieldsFound
+from dscheck.testing.concurrency.objects.variations import Evidence, VariationsFound
 from dscheck.testing.concurrency.options import DEFAULT_OPTIONS, Options, validate_options
 from dscheck.testing.concurrency.scheduling.patching import patch_primitives
 from dscheck.testing.concurrency.scheduling.schedules import Choices
@@ -218,8 +218,8 @@ class _TestRunner:
     def run(self, examples: Sequence[Program]) -> str:
         """Run the test, and return its account as text. Raises ProgramFailed with the smallest failure."""
         self._validate_examples(examples)
-        # The test starts again when a run shows that a member needs an event loop, or that a field of a
-        # result differs between equal runs, and so must not be compared.
+        # The test starts again when a run shows that a member needs an event loop, or that a value in a
+        # result differs between equal runs, and so must be masked.
         while True:
             phases = self._plan_phases()
             try:
@@ -227,8 +227,9 @@ class _TestRunner:
                 break
             except NeedsLoop as signal:
                 self._subject.loop_members.add(signal.args[0])
-            except VolatileFieldsFound as signal:
-                self._subject.volatile_fields.update(signal.args)
+            except VariationsFound as signal:
+                self._subject.variations |= signal.args[0]
+                self._checker.statistics.evidence = Evidence.NONE
             except (OutOfTime, RunTooLong) as signal:
                 # A violation that was already found is reported, even if shrinking it ran out of time. A
                 # single run that takes too long is an error. Otherwise, the test ends with what it has
@@ -359,7 +360,7 @@ class _TestRunner:
         for name in list(phase.members):
             try:
                 self._checker.warm_up([[examples[name][0]]] * 2)
-            except NondeterminismError:  # an attribute may be a random name or the path of a temporary file
+            except NondeterminismError:  # an attribute may be set in only some instances
                 if self._members[name].function or options["methods"] or len(phase.members) == 1:
                     raise
                 self._calls.skip(name, "its value differs between instances")

@@ -8,9 +8,11 @@ Correct code can also give results that no plain replay does. So the oracle trie
 
 1. It relaxes results that depend on overlap by design: a count of waits may be higher, and a call may raise
    CancelledError if an overlapping call cancels it on purpose.
-2. If the object has background work (threads or tasks of its own), it varies how far that gets between the
+2. It delays the replayed calls until the times at which the originals read the clock, so that a duration
+   includes the wait for a lock (see `call_inputs`).
+3. If the object has background work (threads or tasks of its own), it varies how far that gets between the
    calls. For example, a `get` may miss a `put` that a worker has yet to apply. Such replays are *variants*.
-3. If calls wait for each other, as at a barrier, it lets them overlap while they wait (`WaitingSearch`).
+4. If calls wait for each other, as at a barrier, it lets them overlap while they wait (`WaitingSearch`).
 
 The `Subject` creates and runs the object under test. An `OrderSearch` looks for an order that the
 `Criterion`, such as linearizability, allows, and whose replay gives the run's results. Its `order` is None if
@@ -20,6 +22,7 @@ there is none, and its `dead_ends` are the rejected replays.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 
 from dscheck.testing.concurrency.checking.background_errors import find_error_of_race
@@ -30,13 +33,16 @@ from dscheck.testing.concurrency.checking.cancelling_calls import (
 )
 from dscheck.testing.concurrency.checking.early_timeouts import explain_ignored_timeout, explain_stuck_call
 from dscheck.testing.concurrency.checking.linearization import Criterion, OrderSearch
-from dscheck.testing.concurrency.checking.replays import MAX_NEW_REPLAYS, Replays, require_deterministic
+from dscheck.testing.concurrency.checking.repeatability import (
+    require_repeatable_replay,
+    require_replayed_inputs,
+)
+from dscheck.testing.concurrency.checking.replays import MAX_NEW_REPLAYS, Replays
 from dscheck.testing.concurrency.checking.reporting import format_sequential_results
 from dscheck.testing.concurrency.checking.stepwise_run import SearchLimitError
 from dscheck.testing.concurrency.checking.violations import Violation, build_violation
 from dscheck.testing.concurrency.checking.waiting import WaitingSearch
 from dscheck.testing.concurrency.execution.run import RecordedCalls
-from dscheck.testing.concurrency.execution.sequential import run_sequentially
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
 from dscheck.testing.concurrency.objects.result_fields import relax_wait_statistics
@@ -83,26 +89,42 @@ class SequentialOracle:
         """Look for a replay with the same results: first a plain one, then as the module docstring lists."""
         # Calls that blocked forever might release one another, as at a barrier. So `block_together` must
         # confirm that they can all stay blocked. If only that fails, the search sets `has_missed_rendezvous`.
-        search = OrderSearch(operations, self._criterion, self._replays.replay, self._waiting.block_together)
+        search = self._search(operations)
         if search.order is not None:
             return None
-        relaxed, statistics = relax_wait_statistics(operations)
-        assumptions = {f"{name} measures waiting, so it may be higher under overlap" for name in statistics}
+        relaxed, assumptions = relax_wait_statistics(operations)
         if isinstance(operations, RecordedCalls) and any(map(has_raised_cancellation, operations)):
             cancellers = find_cancellers(operations, self._replays.trace(operations))
             relaxed = [mark_if_cancelled(call, cancellers) for call in relaxed]
             assumptions |= {f"{call.member} is meant to cancel other calls" for call in cancellers}
         if assumptions:
-            search = OrderSearch(relaxed, self._criterion, self._replays.replay, self._waiting.block_together)
-        if search.order is not None or self._has_other_explanation(relaxed):
+            search = self._search(relaxed)
+        if search.order is not None or self._has_delayed_or_other_explanation(relaxed):
             self._subject.assumptions |= assumptions
             return None
         for dead_end in search.dead_ends:  # a difference proves a race only if replays are repeatable
-            require_deterministic(dead_end, run_sequentially(self._subject, self._program, dead_end))
+            require_repeatable_replay(self._subject, self._program, dead_end)
+        if isinstance(operations, RecordedCalls):
+            replays = [*search.dead_ends, *self._search(_delay(relaxed)).dead_ends]
+            require_replayed_inputs(self._subject, self._program, operations, replays)
         if search.has_missed_rendezvous:
             text = "If each of the blocked calls begins only when the previous one waits, one of them ends."
             return self._build_violation(operations, [text])
         return self._build_violation(operations, format_sequential_results(search.dead_ends))
+
+    def _search(self, operations: Sequence[CallRecord]) -> OrderSearch:
+        return OrderSearch(operations, self._criterion, self._replays.replay, self._waiting.block_together)
+
+    def _has_delayed_or_other_explanation(self, operations: Sequence[CallRecord]) -> bool:
+        """Return whether one of the steps 2 to 4 of the module docstring gives the results."""
+        delayed = _delay(operations)
+        if not any(call.delays for call in delayed):
+            return self._has_other_explanation(operations)
+        return (
+            self._search(delayed).order is not None
+            or self._has_other_explanation(operations)
+            or self._has_other_explanation(delayed)
+        )
 
     def _has_other_explanation(self, operations: Sequence[CallRecord]) -> bool:
         """Return whether a variant or a run with waiting calls gives the results; True if undecided."""
@@ -124,3 +146,13 @@ class SequentialOracle:
                 self.undecided += 1
                 return True
         return False
+
+
+def _delay(operations: Sequence[CallRecord]) -> list[CallRecord]:
+    """Return the calls with their readings as delays, where time had passed since the call began."""
+    return [
+        replace(call, delays=tuple(call.readings))
+        if any(reading.time > call.start_time for reading in call.readings)
+        else call
+        for call in operations
+    ]

@@ -14,15 +14,12 @@ from collections.abc import Sequence
 from math import inf
 from typing import Final
 
-from dscheck.common.errors import DscheckError
 from dscheck.testing.concurrency.checking.linearization import reproduces
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
 from dscheck.testing.concurrency.execution.run import RecordedCalls
 from dscheck.testing.concurrency.execution.sequential import Order, run_sequentially
 from dscheck.testing.concurrency.execution.subject import Subject
-from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
-from dscheck.testing.concurrency.objects.result_fields import VolatileFieldsFound, find_volatile_fields
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule
 
@@ -114,36 +111,3 @@ class Replays:
 def _get_key(order: Order) -> _OrderKey:
     """Return a cache key that is equal for two orders if they are replayed alike, whatever their results."""
     return tuple(call.replay_key for call in order)
-
-
-class NondeterminismError(DscheckError):
-    """Repeating the same calls gave a different result for `member`."""
-
-    def __init__(self, member: str, message: str) -> None:
-        super().__init__(message)
-        self.member = member
-
-
-def require_deterministic(original: Sequence[CallRecord], repeated: Sequence[CallRecord]) -> None:
-    """Raise NondeterminismError if repeating the same calls gave different results.
-
-    Raise VolatileFieldsFound instead if they differ in fields that need not be compared.
-    """
-    outcomes = [[operation.outcome for operation in run] for run in (original, repeated)]
-    if not are_equivalent(*outcomes):
-        if volatile := set().union(*map(find_volatile_fields, *outcomes)):
-            raise VolatileFieldsFound(*volatile)
-        differences = (
-            index
-            for index in range(min(map(len, outcomes)))
-            if not are_equivalent(*(run[: index + 1] for run in outcomes))
-        )
-        position = next(differences, -1)
-        first, second = original[position], repeated[position]
-        raise NondeterminismError(
-            first.member,
-            f"{first}, but {second.outcome_text or 'blocks forever'} when repeated: "
-            "the object is not deterministic. "
-            "Create all state inside the test (a fixture is shared by all runs), leave the method out with "
-            "exclude=, or define the allowed results with `spec`",
-        )

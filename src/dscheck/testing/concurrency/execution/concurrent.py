@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 
-from dscheck.testing.concurrency.execution.run import ProgramRun
+from dscheck.testing.concurrency.execution.run import Perturbation, ProgramRun
 from dscheck.testing.concurrency.execution.subject import Subject
 from dscheck.testing.concurrency.final_state import read_public_data
 from dscheck.testing.concurrency.objects.operations import (
@@ -35,6 +35,7 @@ def run_concurrently(
     lines: list[ExecutedLine] | None = None,
     *,
     is_discovering: bool = False,
+    perturbation: Perturbation | None = None,
 ) -> list[CallRecord]:
     """Run the clients under a schedule, and return their calls in invocation order.
 
@@ -42,6 +43,7 @@ def run_concurrently(
     With `is_discovering`, the run also finds the packages that the object uses.
     """
     run = _ConcurrentRun(subject, program, is_discovering=is_discovering)
+    run.perturbation = perturbation or run.perturbation
     with run.activate():
         run.scheduler.choices, run.scheduler.lines = choices, lines
         choices.start(run.instance, run.operations)

@@ -22,10 +22,11 @@ import inspect
 import random
 import sys
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
 from contextvars import Context
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from typing import Any
@@ -42,9 +43,9 @@ from dscheck.testing.concurrency.objects.operations import (
     name_client,
     takes_result,
 )
-from dscheck.testing.concurrency.objects.result_fields import hide_fields
+from dscheck.testing.concurrency.objects.variations import mask
+from dscheck.testing.concurrency.scheduling.call_inputs import CallInputs, Reading, Site, current_inputs
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
-from dscheck.testing.concurrency.scheduling.patched_clocks import random_seeds
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.scheduling.tasks import ScheduledLoop
 from dscheck.testing.concurrency.scheduling.threads import (
@@ -55,6 +56,16 @@ from dscheck.testing.concurrency.scheduling.threads import (
 )
 from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT, VirtualClock
 from dscheck.testing.concurrency.search.fingerprints import Locks, take_fingerprint
+
+
+@dataclass(frozen=True)
+class Perturbation:
+    """Other inputs for a run, which show the values that depend on them."""
+
+    stretched_sites: frozenset[Site] = frozenset()
+    """The places at which the clock seems to run faster."""
+    salts: Mapping[tuple[int, int], str] = field(default_factory=dict)
+    """By the client and index of a call, an addition to the seed of its random values."""
 
 
 class RecordedCalls(list[CallRecord]):
@@ -72,6 +83,8 @@ class RecordedCalls(list[CallRecord]):
         """The schedule of the run."""
         self.timed_out: list[CallRecord] = []
         """The calls that timed out while nothing could run."""
+        self.background_sites: set[Site] = set()
+        """The places at which the object's own threads and tasks have read the clock."""
 
 
 class ProgramRun:
@@ -83,6 +96,7 @@ class ProgramRun:
     def __init__(self, subject: Subject, program: Program, *, is_discovering: bool = False) -> None:
         self.operations = RecordedCalls()
         self.instance: Any = None
+        self.perturbation = Perturbation()
         timer_limit = subject.timer_limit
         if timer_limit != TIMER_LIMIT:
             # It was raised for calls that sleep often, and each client may be in such a call.
@@ -108,7 +122,7 @@ class ProgramRun:
         """
         if self._program:
             self._subject.work.require_time()
-        random.seed(0)  # makes the use of `random` repeatable
+        random.seed(0)  # for the factory and the object's threads; each call has a generator of its own
         with ExitStack() as stack:
             if gc.isenabled():  # finalizers would run at scheduling points that differ between runs
                 stack.callback(gc.enable)
@@ -122,6 +136,9 @@ class ProgramRun:
             self._subject.scope.module_state.save()  # what the test itself wrote is not undone
             if setup := get_setup(self._program):
                 self._set_up(setup)
+            clock = self.scheduler.clock
+            clock.background_sites = self.operations.background_sites
+            clock.stretched_sites = self.perturbation.stretched_sites
             yield
 
     def _set_up(self, calls: Sequence[MethodCall]) -> None:
@@ -252,12 +269,19 @@ class ProgramRun:
         )
 
     async def _make_call(
-        self, client: Client, number: int, index: int, call: MethodCall, *, exits_at_once: bool = False
+        self,
+        client: Client,
+        number: int,
+        index: int,
+        call: MethodCall,
+        *,
+        exits_at_once: bool = False,
+        delays: tuple[Reading, ...] = (),
     ) -> None:
         """Make the call at `index` in the program of client `number`, and record it.
 
         If the run ends during the call, the record stays without a completion. With `exits_at_once`, a
-        context manager that the call enters is left within the same call.
+        context manager that the call enters is left within the same call. A replay waits for its `delays`.
         """
         clock = self.scheduler.clock
         if self.scheduler.is_over:
@@ -266,9 +290,11 @@ class ProgramRun:
         self.operations.append(record)
         self._mark(record, "begins")
         self.scheduler.note_progress()  # restarts the counts that detect polling and spinning
-        # The seeds are "0 1 put 0", "0 1 put 1" and so on. They depend only on the client and the call, so
-        # the call gets the same random bytes in every order of the calls.
-        random_seeds.set(map(f"{number} {index} {call[0]} {{}}".format, count()))
+        # The seed depends only on the client and the call, so the call gets the same random values in every
+        # order of the calls.
+        salt = self.perturbation.salts.get((number, index), "")
+        current_inputs.set(inputs := CallInputs(f"{number} {index} {call[0]}{salt}", delays))
+        record.readings, record.delays = inputs.readings, delays
         if task := asyncio.current_task() if self._subject.are_tasks else None:
             self._calling_tasks[number] = task
         error: BaseException | None = None
@@ -276,6 +302,7 @@ class ProgramRun:
             outcome = await client.call(index, call, exits_at_once=exits_at_once)
         except (Exception, SystemExit, asyncio.CancelledError) as raised:
             error = raised
+        inputs.has_ended, record.draws = True, inputs.draws
         self._calling_tasks.pop(number, None)
         if self.scheduler.is_over:
             raise Abandoned
@@ -286,8 +313,9 @@ class ProgramRun:
         if error is None:
             record.result, record.outcome, record.outcome_text = outcome
             self._subject.uncompared |= client.uncompared
-            if volatile := self._subject.volatile_fields:
-                record.outcome = hide_fields(record.outcome, volatile)
+            self._subject.ids |= client.ids
+            if variations := self._subject.variations:
+                record.outcome = run_traced(None, mask, call[0], record.outcome, variations)
         elif cancellations and isinstance(error, asyncio.CancelledError | TimeoutError):
             record.was_cancelled, record.outcome_text = True, "was cancelled"
         else:

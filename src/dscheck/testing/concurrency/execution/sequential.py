@@ -116,7 +116,14 @@ class SequentialRun(ProgramRun):
             # A cancelled call may have taken effect, so it can be in the order. But no call follows that
             # leaves its context manager, so the replay leaves it within the same call.
             exits_at_once = original.was_cancelled or original.exits_at_once
-            await self._make_call(client, number, original.index, original.call, exits_at_once=exits_at_once)
+            await self._make_call(
+                client,
+                number,
+                original.index,
+                original.call,
+                exits_at_once=exits_at_once,
+                delays=original.delays,
+            )
             self._ended_calls += 1
 
     def _has_turn(self, position: int) -> bool:

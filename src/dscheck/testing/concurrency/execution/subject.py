@@ -17,6 +17,7 @@ from typing import Any
 
 from dscheck.testing.concurrency.budget import Work
 from dscheck.testing.concurrency.final_state import FinalValue
+from dscheck.testing.concurrency.objects.variations import Place, Variation
 from dscheck.testing.concurrency.scheduling.scheduling_points import TraceScope
 from dscheck.testing.concurrency.scheduling.virtual_time import TIMER_LIMIT
 
@@ -60,8 +61,8 @@ class Subject:
 
     # -- what is compared
 
-    volatile_fields: set[str] = field(default_factory=set)
-    """The fields of results that differ between equal runs, and are not compared."""
+    variations: dict[Place, Variation] = field(default_factory=dict)
+    """The places in results that differ between equal runs, and so are masked."""
     ignored_attributes: Sequence[str] | None = None
     """The attributes whose final values are not compared, or None if none is compared."""
 
@@ -81,6 +82,8 @@ class Subject:
     """The class names of the exceptions that have ended the object's threads and tasks in sequential runs."""
     uncompared: set[str] = field(default_factory=set)
     """The classes and fields in results whose data the outcomes lack, so that it is not compared."""
+    ids: set[str] = field(default_factory=set)
+    """The fields in results that are named like ids, and so are compared up to a renaming."""
     assumptions: set[str] = field(default_factory=set)
     """What had to be assumed to accept some run."""
     final_values: dict[str, FinalValue] = field(default_factory=dict)

@@ -14,13 +14,16 @@ False
 from __future__ import annotations
 
 from collections import ChainMap, Counter
-from collections.abc import MutableMapping, Sequence
+from collections.abc import Hashable, MutableMapping, Sequence
 from typing import Any
 
-from dscheck.testing.concurrency.objects.snapshots import Opaque, name_class
+from dscheck.testing.concurrency.objects.snapshots import Opaque, Renamed, name_class
 
-_Renaming = MutableMapping[tuple[str, int], int]
-"""A bijection, stored in both directions: from a side ("left" or "right") and an id to the partner's id."""
+_Renaming = MutableMapping[tuple[str, Hashable], Hashable]
+"""A bijection, stored in both directions: from a side ("left" or "right") and a key to the partner's key.
+
+The key of an opaque object is its id, and that of a `Renamed` is its group and value.
+"""
 
 
 def are_equivalent(first: Sequence[Any], second: Sequence[Any]) -> bool:
@@ -36,16 +39,17 @@ def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:
             case left, right if left == right:
                 pass
             case Opaque(left, left_data), Opaque(right, right_data):
-                image = renaming.setdefault(("left", id(left)), id(right))
-                preimage = renaming.setdefault(("right", id(right)), id(left))
-                if (image, preimage) != (id(right), id(left)) or name_class(left) != name_class(right):
+                if not _rename(id(left), id(right), renaming) or name_class(left) != name_class(right):
                     return False
                 if left_data is not None and right_data is not None:
                     pending.append((left_data, right_data))
+            case Renamed(group, left), Renamed(other_group, right) if group == other_group:
+                if not _rename((group, left), (group, right), renaming):
+                    return False
             case tuple(left), tuple(right) if len(left) == len(right):
                 pending += zip(left, right, strict=True)
             case frozenset(left), frozenset(right) if len(left) == len(right):
-                if (entries := pair_entries(left, right)) is None:
+                if (entries := _pair_entries(left, right)) is None:
                     unordered.append((left - right, right - left))
                 pending += entries or ()
             case _:
@@ -54,7 +58,13 @@ def _unify(first: Any, second: Any, renaming: _Renaming) -> bool:
     return all(_match_members(left, right, renaming) for left, right in unordered)
 
 
-def pair_entries(left: frozenset[Any], right: frozenset[Any]) -> list[tuple[Any, Any]] | None:
+def _rename(left: Hashable, right: Hashable, renaming: _Renaming) -> bool:
+    """Make two keys partners, and return False if one of them has another partner."""
+    image, preimage = renaming.setdefault(("left", left), right), renaming.setdefault(("right", right), left)
+    return (image, preimage) == (right, left)
+
+
+def _pair_entries(left: frozenset[Any], right: frozenset[Any]) -> list[tuple[Any, Any]] | None:
     """Return the entries of two snapshots of mappings in pairs, or None unless they have the same keys."""
     if all(type(entry) is tuple and len(entry) == 2 for entry in left | right):
         first, second = dict(left), dict(right)

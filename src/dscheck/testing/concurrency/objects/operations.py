@@ -18,6 +18,8 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from dscheck.testing.concurrency.scheduling.call_inputs import Reading
+
 MethodCall = tuple[Any, ...]
 """A method name and its arguments, as in `("put", "a", 1)`, or an attribute name, as in `("size",)`."""
 
@@ -127,6 +129,12 @@ class CallRecord:
 
     This is set in the replay of a cancelled call, since the original has no `EXIT` that would leave it.
     """
+    readings: Sequence[Reading] = ()
+    """The call's readings of the clock."""
+    delays: tuple[Reading, ...] = ()
+    """The readings that a replay of the call waits for, so that it measures the same durations."""
+    draws: int = 0
+    """How often the call has asked for random values."""
     instructions: frozenset[Hashable] = frozenset()
     """The bytecode instructions that the call has executed, if they were recorded."""
 
@@ -148,6 +156,7 @@ class CallRecord:
             self.member,
             self.start_time,
             self.was_cancelled or self.exits_at_once,
+            self.delays,
         )
 
     def overlaps(self, other: CallRecord) -> bool:

@@ -6,34 +6,42 @@ The snapshot of a value is a pair of its class name and its contents, so that Tr
 ('builtins.list', (('builtins.int', 1), ('builtins.bool', True)))
 
 An object without `__eq__`, such as a connection, is *opaque*. Its snapshot has its identity, which
-`equivalence` compares up to a renaming, and its public data. Some of that data is *volatile*: it may rightly
-differ between runs, as floats, large numbers and a field named `elapsed` do. For a connection:
+`equivalence` compares up to a renaming, and its public data. These are all forms:
 
-    the connection    Opaque(connection, data)
-    its mode = "r"    Opaque(object(), snapshot)    *anonymous*: the new object occurs nowhere else, so only
-                                                    the snapshot matters
-    its load = 0.3    Opaque(object())              a *wildcard*: it matches any anonymous snapshot
+    value                        snapshot
+    2                            ("builtins.int", 2)
+    a list or a dataclass        (class name, tuple of the snapshots of its items or attributes)
+    a set or a dict              (class name, frozenset of those of its members or (key, value) pairs)
+    an attribute                 Field("Receipt.number", snapshot)
+    an object with own __eq__    (class name, CustomValue(object))
+    an opaque object             Opaque(object, (class name, items, *fields))
+    a part of its data           Opaque(object(), snapshot)    *anonymous*: only the snapshot matters
+    an id in its data            Opaque(object(), Renamed("Receipt.id", snapshot))
+    data that cannot be read     Opaque(object())              a *wildcard*: it matches any anonymous snapshot
 """
 
 from __future__ import annotations
 
-import re
-import sys
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, fields, is_dataclass
+from datetime import date, time, timedelta
+from decimal import Decimal
 from enum import Enum
+from fractions import Fraction
 from functools import cached_property, partial
 from itertools import islice
 from math import isnan
+from pathlib import PurePath
 from textwrap import shorten
 from types import NoneType, SimpleNamespace
 from typing import Any, Final, NamedTuple
+from uuid import UUID
 from weakref import ReferenceType
 
-from dscheck.common.lexicon.members import ID_WORDS, VOLATILE_WORDS
+from dscheck.common.lexicon.members import ID_WORDS
 from dscheck.testing.concurrency.objects.introspection import (
     get_attributes,
     is_among,
@@ -44,12 +52,23 @@ from dscheck.testing.concurrency.objects.object_graph import iter_parts
 from dscheck.testing.concurrency.objects.operations import LAST
 
 _ATOMS: Final = (NoneType, bool, int, str, bytes, range)
-_IDS: Final = (int, str, bytes)
+_IMMUTABLE: Final = (
+    int,
+    float,
+    complex,
+    str,
+    bytes,
+    Decimal,
+    Fraction,
+    date,
+    time,
+    timedelta,
+    UUID,
+    PurePath,
+)
 _COLLECTIONS: Final[tuple[Any, ...]] = (list, tuple, deque, set, frozenset)
-_VOLATILE_TEXT: Final = re.compile(r"\d{4}|[0-9a-f]{8}|\d:\d\d|Thread|Task-")
-"""Addresses, random names, times of day and the names of threads."""
-_MAX_NUMBER: Final = 10_000
-"""A larger number may be an address, a hash, a time or random."""
+UNREADABLE: Final = "unreadable"
+"""Takes the place of the class name if reading a result has raised an exception."""
 _MAX_DEPTH: Final = 80
 _MAX_DESCRIBED: Final = 20
 """The text of a result shows the data of this many opaque objects."""
@@ -62,6 +81,18 @@ class Opaque:
     value: object
     contents: Any = None
     """A snapshot of its public data. None matches anything."""
+
+
+@dataclass(frozen=True, eq=False)
+class Renamed:
+    """A plain value that is compared up to a renaming: the ids 1, 2, 1 match 2, 1, 2, but not 1, 1, 1."""
+
+    group: Hashable
+    """Values are renamed together if they have the same group."""
+    value: Any
+    """Its snapshot."""
+    is_random: bool = False
+    """Whether the values follow no order, so that even a race is unlikely to repeat one."""
 
 
 def _build_wildcard() -> Opaque:
@@ -102,6 +133,13 @@ def take_snapshot(value: Any) -> Any:
     return ResultReader(None).read(value)
 
 
+def read_public_fields(value: object) -> Opaque | None:
+    """Return a snapshot of an object's public data, to compare in place of its `__eq__`, if it has any."""
+    if not _list_data(value):
+        return None
+    return _build_anonymous(ResultReader(None)._read_parts(value, type(value).__name__))
+
+
 class ResultReader:
     """Reads one result.
 
@@ -113,6 +151,8 @@ class ResultReader:
     def __init__(self, instance: object) -> None:
         self.uncompared: set[str] = set()
         """The classes and fields whose data is not in the snapshot."""
+        self.ids: set[str] = set()
+        """The fields that are compared up to a renaming, because they are named like ids."""
         self._instance = instance
         self._opaque: dict[int, object] = {}
         """The opaque objects so far, by id. Each is read only once."""
@@ -182,7 +222,7 @@ class ResultReader:
         if issubclass(cls, Enum):
             return name, value._name_ or self.read(value._value_)
         if not _defines_equality(cls):
-            return Opaque(value, self._read_stable_data(value, cls.__name__).contents)
+            return Opaque(value, self._read_data(value, cls.__name__).contents)
         return self._read_custom_value(value, name)
 
     def _read_fields(self, value: object, names: Iterable[str]) -> tuple[Field, ...]:
@@ -210,14 +250,14 @@ class ResultReader:
         # An unhashable value may be changed later, so it is copied.
         return name, CustomValue(value if is_subclass(type(value), Hashable) else deepcopy(value))
 
-    def _read_stable_data(self, value: Any, label: str) -> Opaque:
+    def _read_data(self, value: Any, label: str) -> Opaque:
         """Return the snapshot of an opaque object or of something in it, without its identity.
 
-        Volatile values, and objects that the object under test still holds, are not compared. Their `label`
-        is added to `uncompared`.
+        Objects that the object under test still holds are not compared. Their `label` is added to
+        `uncompared`.
         """
         cls = type(value)
-        if _is_stable_atom(value):
+        if _is_immutable(cls):
             return _build_anonymous(self.read(value))
         # The value has been read already, or contains itself. The last entry of the path is left out, because
         # `read` has put the value itself there if it is the outermost opaque object.
@@ -225,16 +265,15 @@ class ResultReader:
             return _build_wildcard()
         if not _defines_equality(cls):
             self._opaque[id(value)] = value
-        # An atom that gets here is volatile. A shared object may be changing, except for a tuple. A float
-        # passes on to `_read_parts`, which finds no data in it.
-        if is_among(cls, _ATOMS) or (cls is not tuple and id(value) in self._shared):
+        # A shared object may be changing, except for a tuple.
+        if cls is not tuple and id(value) in self._shared:
             self.uncompared.add(label)
             return _build_wildcard()
         return _build_anonymous(self._descend(value, label, partial(self._read_parts, value, label)))
 
     def _read_parts(self, value: Any, label: str) -> Any:
         """Return the class, items and public attributes of a value, without running its code."""
-        cls, read = type(value), partial(self._read_stable_data, label=label)
+        cls, read = type(value), partial(self._read_data, label=label)
         items: Any = None
         if issubclass(cls, dict):
             items = frozenset(self._read_entry(label, *entry) for entry in dict.items(value))
@@ -254,30 +293,26 @@ class ResultReader:
 
     def _read_entry(self, label: str, key: Any, value: Any) -> tuple[Any, Opaque]:
         """Return the snapshots of the key and the value of a dict's entry inside an opaque object."""
-        key_snapshot = self._read_stable_data(key, label)
-        if type(key) is not str:
-            item = self._read_stable_data(value, label)
-        else:
-            item = _build_wildcard() if _is_volatile(key) else self._read_named(label, key, value)
+        key_snapshot = self._read_data(key, label)
+        item = self._read_named(label, key, value) if type(key) is str else self._read_data(value, label)
         if is_among(type(key), _ATOMS) and key_snapshot.contents:
-            return key_snapshot.contents, item  # with a plain key, `pair_entries` can find its partner
+            return key_snapshot.contents, item  # with a plain key, `equivalence` can find its partner
         return key_snapshot, item
 
     def _read_named(self, owner: str, name: str, value: Any) -> Opaque:
         """Return the snapshot of an attribute, or of the value of a string key, inside an opaque object."""
         label = f"{owner}.{name}"
-        # `ID_WORDS` are the words that mark a name as that of an id, as in `connection_id`.
-        if ID_WORDS.isdisjoint(name.lower().split("_")):
-            return self._read_stable_data(value, label)
-        # Ids may be assigned in another order in each run. So an id is compared up to a renaming, like an
-        # opaque object: the ids 1, 2, 1 match 2, 1, 2. Interning makes equal ids one object. An id that is
-        # volatile, or is no integer or string, becomes a wildcard.
-        is_plain = is_among(type(value), _IDS) and self._read_stable_data(value, label).contents is not None
-        return _build_anonymous(Opaque(sys.intern(f"{label}={value!r}")) if is_plain else None)
+        snapshot = self._read_data(value, label)
+        # `ID_WORDS` mark a name as that of an id, as in `connection_id`. Overlapping calls may take their ids
+        # in another order than they take effect, which no sequential run shows.
+        if ID_WORDS.isdisjoint(name.lower().split("_")) or value is None or not _is_immutable(type(value)):
+            return snapshot
+        self.ids.add(label)
+        return _build_anonymous(Renamed(label, snapshot.contents))
 
 
 def _list_data(value: object) -> list[tuple[str, Any]]:
-    """Return the public attributes of an object, without those that may depend on how calls overlap.
+    """Return the public attributes of an object.
 
     `_size` counts as public if the class has a property `size`. Classes of the standard library and of test
     tools give none, except for `SimpleNamespace`.
@@ -287,23 +322,15 @@ def _list_data(value: object) -> list[tuple[str, Any]]:
     return [
         (name, attributes[name])
         for name in attributes
-        if (name[0] != "_" or isinstance(getattr(cls, name[1:], None), property)) and not _is_volatile(name)
+        if name[0] != "_" or isinstance(getattr(cls, name[1:], None), property)
     ]
 
 
-def _is_stable_atom(value: Any) -> bool:
-    """Return whether a value is plain, and does not look like an address, a time or a random value."""
-    cls = type(value)
-    if cls is str or cls is bytes:
-        return not _VOLATILE_TEXT.search(str(value))
-    if cls is int:
-        return bool(abs(value) < _MAX_NUMBER)
-    return is_among(cls, _ATOMS) or issubclass(cls, Enum)
-
-
-def _is_volatile(name: str) -> bool:
-    """Return whether a name has a word such as `elapsed`, which suggests data that differs between runs."""
-    return not VOLATILE_WORDS.isdisjoint(name.lower().split("_"))
+def _is_immutable(cls: type) -> bool:
+    """Return whether a class has plain values, which no other call can change."""
+    if is_among(cls, _ATOMS) or issubclass(cls, Enum):
+        return True
+    return any(base is known for base in cls.__mro__ for known in _IMMUTABLE) and not is_under_test(cls)
 
 
 def _represent(value: object) -> str:

@@ -1,4 +1,4 @@
-"""Replacements for clocks, `sleep` and `os.urandom`, which make the runs of a concurrency test repeatable.
+"""Replacements for clocks, `sleep`, `random` and `os.urandom`, which make a concurrency test repeatable.
 
 In a thread that dscheck schedules, `time.sleep(60)` takes no real time: other threads may run, and then
 `time.monotonic()`, `time.time()` and `datetime.now()` are 60 s later. All other threads get the real
@@ -10,26 +10,21 @@ from __future__ import annotations
 import ctypes
 import gc
 import os
+import random
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from datetime import UTC, date, datetime, tzinfo
 from functools import partial
-from hashlib import shake_128
 from math import ceil
 from threading import get_ident
 from typing import Any, Final
 
+from dscheck.testing.concurrency.scheduling.call_inputs import current_inputs
 from dscheck.testing.concurrency.scheduling.threads import ScheduledThread, never
 from dscheck.testing.concurrency.scheduling.virtual_time import MONOTONIC_ORIGIN
 
-random_seeds: Final[ContextVar[Iterator[str] | None]] = ContextVar("random_seeds", default=None)
-"""An endless series of seeds, one for each use of `os.urandom`; None for real random bytes.
-
-The test sets it before each call of a method under test. The seeds depend only on which call that is, so the
-call gets the same UUIDs and tokens in every order of the calls.
-"""
+_SEEDING_FUNCTIONS: Final = ("seed", "getstate", "setstate")
 
 
 class _Replacement:
@@ -43,9 +38,9 @@ class _Replacement:
         self._real, self._scheduled = real, scheduled
         self.__name__ = real.__name__
 
-    def __call__(self, *args: Any) -> Any:
+    def __call__(self, *args: Any, **keywords: Any) -> Any:
         thread = ScheduledThread.running.get(get_ident())
-        return self._real(*args) if thread is None else self._scheduled(thread, *args)
+        return self._real(*args, **keywords) if thread is None else self._scheduled(thread, *args, **keywords)
 
 
 def _sleep(thread: ScheduledThread, seconds: float) -> None:
@@ -61,8 +56,22 @@ def _read_nanoseconds(origin: int, thread: ScheduledThread) -> int:
 
 
 def _generate_bytes(_: ScheduledThread, size: int) -> bytes:
-    seeds = random_seeds.get()
-    return _real_urandom(size) if seeds is None else shake_128(next(seeds).encode()).digest(size)
+    inputs = current_inputs.get()
+    return inputs.draw_bytes(size) if inputs else _real_urandom(size)
+
+
+def _draw(real: Callable[..., Any], thread: ScheduledThread, /, *args: Any, **keywords: Any) -> Any:
+    """Call a function of `random` on the running call's own generator.
+
+    Once a call has seeded the shared generator, its state matters to the object, so the run keeps using it.
+    """
+    inputs, scheduler = current_inputs.get(), thread.scheduler
+    if inputs and real.__name__ in _SEEDING_FUNCTIONS:
+        scheduler.shares_generator = True
+    if not inputs or scheduler.shares_generator:
+        return real(*args, **keywords)
+    inputs.draws += 1
+    return getattr(inputs.generator, real.__name__)(*args, **keywords)
 
 
 _real_urandom: Final = os.urandom
@@ -72,6 +81,9 @@ def build_function_patches() -> Iterator[tuple[Any, Any]]:
     """Yield each real function with its replacement."""
     yield time.sleep, _Replacement(time.sleep, _sleep)
     yield os.urandom, _Replacement(os.urandom, _generate_bytes)
+    for function in (getattr(random, name) for name in random.__all__):
+        if isinstance(getattr(function, "__self__", None), random.Random):
+            yield function, _Replacement(function, partial(_draw, function))
     # The scheduler's clock counts virtual seconds from the start of a run. Each function adds its origin.
     origins = {"time": ceil(time.time()), "monotonic": MONOTONIC_ORIGIN, "perf_counter": MONOTONIC_ORIGIN}
     for name, origin in origins.items():

@@ -10,7 +10,8 @@ import ctypes
 import os
 import sys
 from _thread import allocate_lock
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from threading import Thread
 from typing import Any, Final
 
@@ -54,6 +55,16 @@ class PooledThread(Thread):
         )
         if not self._is_retired:
             _idle.append(self)
+
+
+@contextmanager
+def use_other_threads(count: int) -> Iterator[None]:
+    """Keep the next `count` threads out of the pool during the block, so that clients get other ids."""
+    held = [_idle.pop() if _idle else PooledThread() for _ in range(count)]
+    try:
+        yield
+    finally:
+        _idle.extend(reversed(held))
 
 
 _get_thread_state_address: Final = ctypes.PYFUNCTYPE(ctypes.c_void_p)(

@@ -116,6 +116,8 @@ class ThreadScheduler:
         """The exceptions that ended background threads."""
         self.resources: dict[object, Any] = {}
         """For each executor that was created before the run, the substitute whose threads are scheduled."""
+        self.shares_generator = False
+        """Whether calls draw from the shared generator of `random`, because one of them has seeded it."""
         self.may_time_out_early = False
         """Whether the schedule may let a client's timeout expire while others can run."""
         self.on_timeout: Callable[[str, bool], None] = lambda actor, is_early: None

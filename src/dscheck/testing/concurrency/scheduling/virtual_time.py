@@ -25,6 +25,8 @@ import time
 from math import ceil
 from typing import Final
 
+from dscheck.testing.concurrency.scheduling.call_inputs import Site, current_inputs, find_site
+
 TIMER_LIMIT: Final = 25
 """The number of timers that may expire, while no call begins or ends, before the clock is fast-forwarded."""
 HIGH_TIMER_LIMIT: Final = 1_000
@@ -32,18 +34,25 @@ HIGH_TIMER_LIMIT: Final = 1_000
 _JUMPS: Final = 14
 """The number of growing jumps of the clock. Together they exceed two years."""
 
+_STRETCH: Final = 3
+"""A duration that is this many times as long differs even after rounding."""
+
 MONOTONIC_ORIGIN: Final = ceil(time.monotonic())
 """The value of the monotonic clocks at the start of every run."""
 
 
 class VirtualClock:
-    """The time of one run, which all its threads and tasks share. It passes only when a timer expires."""
+    """The time of one run, which all its threads and tasks share. It passes when a timer expires."""
 
     def __init__(self, timer_limit: int = TIMER_LIMIT) -> None:
         self.now = 0.0
         """The seconds since the start of the run."""
         self.was_read = False
         """Whether the code under test has read the time. The search inspects and resets this flag."""
+        self.background_sites: set[Site] = set()
+        """The places at which the clock was read outside of a call."""
+        self.stretched_sites: frozenset[Site] = frozenset()
+        """The places at which time seems to pass faster, to find the values that depend on them."""
         self.timer_limit = timer_limit
         self.was_fast_forwarded = False
         """Whether the clock has jumped, so that the results may differ from those of a real run."""
@@ -53,9 +62,15 @@ class VirtualClock:
         """The number of asyncio callbacks since then. The event loop counts them, and has its own limit."""
 
     def read(self) -> float:
-        """Return the time to the code under test."""
+        """Return the time to the code under test. In a delayed replay, time may pass first."""
         self.was_read = True
-        return self.now
+        if (site := find_site()) is None:
+            return self.now
+        if (inputs := current_inputs.get()) and not inputs.has_ended:
+            self.now = inputs.read_clock(site, self.now)
+        else:
+            self.background_sites.add(site)
+        return self.now * _STRETCH if site in self.stretched_sites else self.now
 
     def note_progress(self) -> None:
         """Restart the limits, because a call began or ended."""

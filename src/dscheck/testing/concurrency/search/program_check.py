@@ -29,7 +29,7 @@ Terms:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain, islice
@@ -41,7 +41,11 @@ from dscheck.testing.concurrency.budget import Budget
 from dscheck.testing.concurrency.checking.interleaving import format_interleaving
 from dscheck.testing.concurrency.checking.linearization import Criterion
 from dscheck.testing.concurrency.checking.oracles import SequentialOracle
-from dscheck.testing.concurrency.checking.replays import NondeterminismError, require_deterministic
+from dscheck.testing.concurrency.checking.repeatability import (
+    NondeterminismError,
+    differ_only_in_fields,
+    require_repeatable,
+)
 from dscheck.testing.concurrency.checking.reporting import format_report
 from dscheck.testing.concurrency.checking.violations import Oracle, Violation, add_detail
 from dscheck.testing.concurrency.execution.concurrent import run_concurrently
@@ -52,8 +56,8 @@ from dscheck.testing.concurrency.final_state import (
     find_lost_updates,
     is_statistic,
 )
-from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord, Program
+from dscheck.testing.concurrency.objects.variations import Place, Variation
 from dscheck.testing.concurrency.scheduling.executed_lines import ExecutedLine
 from dscheck.testing.concurrency.scheduling.schedules import Choices, Schedule, explore_schedules
 from dscheck.testing.concurrency.scheduling.virtual_time import HIGH_TIMER_LIMIT
@@ -63,6 +67,8 @@ from dscheck.testing.concurrency.search.statistics import CallStatistics
 
 _SPECIFICATION_SECONDS: Final = 2e-3
 """The nominal work of checking one run against a specification."""
+_CONFIRMATIONS: Final = 3
+"""How often a failing run must repeat its results, so that a coincidence of random values is not reported."""
 _DEEP_SHARE: Final = 5
 """One in this many schedules of a program is random, so that it can have many preemptions.
 
@@ -243,16 +249,25 @@ class ProgramChecker:
         ):
             return
         lost = find_lost_updates(lines, [name for name, value in values.items() if value.is_mapping])
-        for name in sorted(lost.intersection(values).difference(subject.ignored_attributes)):
+        varying = (place.path[0] for place in subject.variations)
+        for name in sorted(lost.intersection(values).difference(subject.ignored_attributes, varying)):
             extended = add_final_read(program, operations, name, values[name])
             if is_statistic(name):
                 self.inexact_statistics.add(name)
-            elif violation := _check_if_repeatable(oracle, extended):
+            elif violation := self._check_final_read(oracle, extended):
                 interleaving = format_interleaving(lines)
                 report = format_report(
                     self._name, self._criterion, program, extended, interleaving, violation.explanation
                 )
                 self._fail(ProgramFailed(report, violation, interleaving))
+
+    def _check_final_read(self, oracle: Oracle, operations: Sequence[CallRecord]) -> Violation | None:
+        """Check calls that end with the read of an attribute. They pass if its value is not repeatable."""
+        try:
+            return oracle(operations)
+        except NondeterminismError:
+            self._subject.variations[Place((operations[-1].member,))] = Variation.ARBITRARY
+            return None
 
     def warm_up(self, program: Program) -> None:
         """Find the packages and the timer limit that a program needs, and check that it is repeatable.
@@ -268,10 +283,10 @@ class ProgramChecker:
             package_count = len(packages)
             operations = subject.scope.module_state.run_checked(
                 lambda: run_concurrently(subject, program, Choices(), is_discovering=True),
-                lambda *runs: are_equivalent(*([call.outcome for call in run] for run in runs)),
+                partial(differ_only_in_fields, subject),
             )
         if not self._create_specification_oracle:
-            require_deterministic(operations, run_concurrently(subject, program, Choices()))
+            require_repeatable(subject, operations, lambda: run_concurrently(subject, program, Choices()))
         blocked = _list_blocked(operations)
         # After a jump of the clock, a call that seems blocked either polls forever, or only needed more
         # timers. A run with the high limit distinguishes the two. It is slow, so methods that poll forever
@@ -300,7 +315,12 @@ class ProgramChecker:
         if confirmed is None:
             return
         if not subject.was_fast_forwarded:
-            require_deterministic(operations, repeated)
+            require_repeatable(
+                subject,
+                operations,
+                lambda: run_concurrently(subject, program, Choices(schedule)),
+                _CONFIRMATIONS,
+            )
         interleaving = format_interleaving(lines)
         explanation = "\n\n".join(filter(None, [confirmed.explanation, self.advice]))
         report = format_report(self._name, self._criterion, program, repeated, interleaving, explanation)
@@ -325,17 +345,6 @@ class ProgramChecker:
         if self._create_specification_oracle:
             return self._create_specification_oracle()
         return SequentialOracle(self._subject, program, self._criterion)
-
-
-def _check_if_repeatable(oracle: Oracle, operations: Sequence[CallRecord]) -> Violation | None:
-    """Check calls that end with the read of an attribute.
-
-    The attribute may hold random names or addresses, which differ even between sequential runs. The oracle
-    then raises NondeterminismError, and the calls pass.
-    """
-    with suppress(NondeterminismError):
-        return oracle(operations)
-    return None
 
 
 def _seed(program: Program) -> str:

@@ -24,7 +24,7 @@ from random import Random
 from typing import Final, TypeVar
 
 from dscheck.testing.concurrency.budget import Budget, Work
-from dscheck.testing.concurrency.checking.replays import NondeterminismError
+from dscheck.testing.concurrency.checking.repeatability import NondeterminismError
 from dscheck.testing.concurrency.clients import SetupBlockedError
 from dscheck.testing.concurrency.scheduling.schedules import Choices
 from dscheck.testing.concurrency.search.exploration import Explorer

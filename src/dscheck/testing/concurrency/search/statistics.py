@@ -26,6 +26,7 @@ from dscheck.testing.concurrency.objects.operations import (
     SETTER,
     CallRecord,
 )
+from dscheck.testing.concurrency.objects.variations import Evidence, weigh_evidence
 
 _MIN_SCHEDULES: Final = 20
 """A test that runs out of time is undecided below this number; see `is_short`."""
@@ -60,6 +61,8 @@ class CallStatistics:
         self.schedules = 0
         self.undecided = 0
         """The schedules for which it is unknown whether some sequential order gives the same results."""
+        self.evidence = Evidence.NONE
+        """The most that was compared in a result other than None."""
         self._overlaps = self._still_waiting = 0
         """The pairs of calls that overlapped, and the blocked calls that may only have been slow: their run
         was ended after too many timers.
@@ -88,6 +91,8 @@ class CallStatistics:
             self._blocked[name] += operation.completed is None
             self._still_waiting += operation.is_still_waiting
             self._has_values |= operation.result is not None or name == EXIT
+            if self.evidence < Evidence.VALUE and (operation.result is not None or name == EXIT):
+                self.evidence = max(self.evidence, weigh_evidence(operation.outcome))
             if operation.error is not None:
                 self._raised[name] += 1
                 self._last_errors[name] = operation.error
@@ -111,6 +116,10 @@ class CallStatistics:
         program.
         """
         return max(self._overlaps, self.schedules - self.programs) < _MIN_SCHEDULES
+
+    @property
+    def has_raised(self) -> bool:
+        return bool(self._last_errors)
 
     @property
     def always_raised(self) -> dict[str, BaseException]:
@@ -143,6 +152,14 @@ class CallStatistics:
         if not doubt and not (self._has_values or self._results_vary or checks_itself):
             doubt = Doubt(
                 "every call returned None", "add a method that returns the state, or name it in methods="
+            )
+        needed = Evidence.IDENTITY if checks_itself else Evidence.VALUE
+        sometimes_raises = any(0 < count < self._calls[name] for name, count in self._raised.items())
+        if not doubt and self._has_values and self.evidence < needed and not sometimes_raises:
+            doubt = Doubt(
+                "no result could be compared, since each differs between equal runs or cannot be read",
+                "create all state inside the test (a fixture is shared by all runs), seed its generators, "
+                "or add a method that returns the state",
             )
         parts = {"raised": raised, "overlapping pairs": self._overlaps}
         if blocked := self._blocked.total() - self._still_waiting:
