@@ -192,12 +192,27 @@ def test_assign_and_subscribe_reset_the_position() -> None:
 
 def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     result = verify(build_sequential(*SENT, make_poll(1, A), make_poll(2, C)))
-    assert result.sentence() == "history is undecided: polling ended with 1 acknowledged record unread"
+    assert result.sentence().startswith(
+        "history is undecided: polling ended with 1 acknowledged record unread"
+    )
     assert verify(result.history, allow_vacuous=True)
     assert verify(result.history, consistency=["at-most-once", "in-order"])
     assert verify(build_sequential(*SENT))
-    assert "polling ended with 1 acknowledged record unread: poll every partition" in result.warnings[0]
+    assert "sent b to offset 1" in verify(result.history, consistency=["at-most-once"]).warnings[0]
     assert "no message was received" in verify(build_sequential(*SENT)).warnings[0]
+
+
+@pytest.mark.parametrize("value", [(7, "x"), ()])
+@pytest.mark.parametrize("reply", [0, None, ()])
+def test_a_value_or_reply_may_look_like_jepsens_encoding(value: Any, reply: Any) -> None:
+    history = build_sequential((0, "send", value, reply), (1, "poll", (), ((0, value),)))
+    result = verify(history, model="log")
+    assert result.verdict is Verdict.HOLDS
+    assert "1 record sent, 1 polled" in str(result)
+
+
+def test_a_send_may_wrap_its_value_with_an_unknown_offset() -> None:
+    assert verify(build_sequential((0, "send", (None, (7, "x")), None), (1, "poll", None, ((0, (7, "x")),))))
 
 
 def test_reads_jepsens_kafka_workload(tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from dscheck.common.limits import Limits
+from dscheck.common.resources import collect_garbage_rarely
 from dscheck.consistency.data_types.data_type import DataType, MinimalTest, PartitionObstacle
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.deliveries.logs import LogChecker
@@ -47,9 +48,10 @@ class LogType(DataType):
 
     def check_guarantees(self, history: History, levels: Sequence[str], limits: Limits) -> list[LevelResult]:
         """Decide these levels. They all have the same checker, so the first one selects it."""
-        if levels[0] in replication.LEVELS:
-            return replication.check_logs(history, levels)
-        return deliveries.check(history, LogChecker, levels)
+        with collect_garbage_rarely():  # each record is an object, and none is in a cycle
+            if levels[0] in replication.LEVELS:
+                return replication.check_logs(history, levels)
+            return deliveries.check(history, LogChecker, levels)
 
     def mark_used(self, history: History) -> Rows:
         """Return a mask of the operations that `check_guarantees` looks at."""

@@ -20,7 +20,7 @@ from collections.abc import Callable, Sequence
 from time import perf_counter
 from typing import Final
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
@@ -64,9 +64,9 @@ def check(
         # only unread, so the levels that forbid loss get a doubt. It is not needed if a loss is proven
         # anyway, or if the history has no polls, so that nothing was tested at all.
         if checker.unpolled and mark_polls(history).any() and not findings["at-least-once"].anomalies:
-            unpolled_account = Account(untested=(Doubt(checker.unpolled, "poll every partition to its end"),))
+            unpolled_account = Account(untested=(checker.unpolled,))
         findings["in-order"] = checker.find_reorderings()
-        if not findings["at-least-once"].anomalies:
+        if not findings["at-least-once"].anomalies and {"at-least-once", "exactly-once"}.isdisjoint(levels):
             warnings = warnings or checker.warn_of_unpolled()
     results = []
     for level in levels:

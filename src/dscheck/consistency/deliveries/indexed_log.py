@@ -12,23 +12,18 @@ several times, to different offsets. An operation's outcome is OK, FAIL (it had 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
 from dscheck.consistency.deliveries import transactions
+from dscheck.consistency.deliveries.consumers import Consumers, find_jumps
 from dscheck.consistency.deliveries.messages import Message, collect_unreceived, group_by_message, identify
-from dscheck.consistency.deliveries.records import (
-    LogRecord,
-    date_assignments,
-    extract_records,
-    get_offset,
-    mark_polls,
-)
+from dscheck.consistency.deliveries.records import LogRecord, extract_records, get_offset, get_place
 from dscheck.consistency.level_result import Edge
 from dscheck.consistency.operation_formatting import format_transaction, format_value
-from dscheck.histories.history import FAIL, INFO, OK, History
+from dscheck.histories.history import INFO, OK, History
 
 
 class IndexedLog:
@@ -37,31 +32,41 @@ class IndexedLog:
     def __init__(self, history: History) -> None:
         self.history = history
         self.sent, self.polled = extract_records(history)
-        is_ok = history.outcome == OK
+        is_ok = (history.outcome == OK).tolist()
         self.acknowledged = [send for send in self.sent if is_ok[send.row] and send.offset is not None]
         """The successful sends that returned an offset."""
         self.polled_without_offset = [poll for poll in self.polled if poll.offset is None]
-        self.consumers = dict(zip(self.polled, self._identify_consumers(), strict=True))
-        """For each poll, a value that is equal for those of one process and partition between two resets."""
-        self.successive_polls = list(self._pair_successive_polls())
-        """The pairs of records that one consumer received one after the other from one partition, without a
-        reset of its position in between. The consumer has *passed* all offsets between the two."""
+        self.consumers = Consumers(history, self.polled)
         self.messages = group_by_message(history, self.sent, self.polled)
         """By partition and value."""
 
     @cached_property
+    def run_numbers(self) -> dict[LogRecord, int]:
+        """For each poll, the index of its run."""
+        return {poll: number for number, run in enumerate(self.consumers.runs) for poll in run.records}
+
+    @cached_property
+    def jumps(self) -> list[tuple[LogRecord, LogRecord]]:
+        """The successive records of a run whose offsets are not consecutive."""
+        jumps = (jump for run in self.consumers.runs for jump in find_jumps(run.records))
+        return sorted(jumps, key=lambda jump: get_place(jump[1]))
+
+    @cached_property
     def messages_with_unclaimed_copies(self) -> list[Message]:
         """The messages that were polled at an offset which none of their sends returned."""
-        claimed = {(send.key, send.offset, send.value) for send in self.acknowledged}
-        polls = (poll for poll in self.polled if (poll.key, poll.offset, poll.value) not in claimed)
-        unclaimed = dict.fromkeys(identify(poll) for poll in polls if poll.offset is not None)
-        return [self.messages[identity] for identity in unclaimed]
+        messages = (message for message in self.messages.values() if message.has_unclaimed_copy())
+        return sorted(messages, key=lambda message: min(map(get_place, message.list_unclaimed_copies())))
 
     @cached_property
     def unreceived(self) -> list[LogRecord]:
         """The sends that returned an offset, and whose records no poll returned."""
         missing = collect_unreceived(self.messages)
         return [send for send in self.acknowledged if send in missing]
+
+    @cached_property
+    def furthest(self) -> dict[str, LogRecord]:
+        """By partition, a poll of the highest offset."""
+        return {poll.key: poll for poll in sorted(self.locate(self.polled), key=get_offset)}
 
     @cached_property
     def senders(self) -> dict[LogRecord, LogRecord]:
@@ -120,45 +125,15 @@ class IndexedLog:
         )
         return [*self.acknowledged, *polled]
 
-    def _pair_successive_polls(self) -> Iterator[tuple[LogRecord, LogRecord]]:
-        """Yield each pair of records with offsets that one consumer polled in succession."""
-        latest = dict[Hashable, LogRecord]()
-        for poll, consumer in self.consumers.items():
-            before = latest.get(consumer)
-            if before is not None and before.offset is not None and poll.offset is not None:
-                yield before, poll
-            latest[consumer] = poll
-
-    def _identify_consumers(self) -> list[Hashable]:
-        """Return the `consumers` of the polls, in their order.
-
-        A consumer's position is reset by an assign, a seek or a failed poll, whose records may be polled
-        again. After an indeterminate operation it may be reset at any time. So may every consumer's if any
-        process subscribes to a topic, because partitions are then rebalanced.
-        """
-        history = self.history
-        resets = (history.calls("assign") | history.calls("seek")) & (history.outcome != FAIL)
-        # An assign gives a consumer its partitions. Maelstrom's client keeps its position in a partition that
-        # it already had. So for a run of Maelstrom, `kept_since` maps (row of a poll, partition) to the row
-        # of the assign that added the partition, and two polls are successive only if they agree in that row.
-        kept_since = date_assignments(history) if history.metadata.is_maelstrom_run else {}
-        if kept_since:  # then an assign resets only the partitions that it adds
-            resets[:] = False
-        resets |= mark_polls(history) & (history.outcome == FAIL)
-        resets |= history.calls("subscribe").any()
-        # An *epoch* of a process is the time between two of its resets.
-        epochs: Counter[int] = Counter()  # by process, the number of resets so far
-        indeterminate: set[int] = set()
-        consumers: list[tuple[int, int]] = []  # by row, the process and its epoch
-        for process, is_reset, outcome in zip(history.process.tolist(), resets, history.outcome, strict=True):
-            if is_reset or process in indeterminate:
-                epochs[process] += 1
-            consumers.append((process, epochs[process]))
-            if outcome == INFO:
-                indeterminate.add(process)
-        return [
-            (*consumers[poll.row], poll.key, kept_since.get((poll.row, poll.key))) for poll in self.polled
-        ]
+    def locate(self, polls: Sequence[LogRecord]) -> Sequence[LogRecord]:
+        """Give each poll without an offset the one that its send returned; drop it if there is none."""
+        if not self.polled_without_offset:
+            return polls
+        located = (
+            poll._replace(offset=self.senders.get(poll, poll).offset) if poll.offset is None else poll
+            for poll in polls
+        )
+        return [poll for poll in located if poll.offset is not None]
 
     def format_send(self, send: LogRecord) -> str:
         return f"{self.format_client(send)} sent {self.format_value(send)} to {format_offset(send)}"
@@ -188,15 +163,16 @@ class OffsetIndex:
 
     def __init__(self, records: Iterable[LogRecord]) -> None:
         self._records = defaultdict[str, list[LogRecord]](list)
+        self._offsets = defaultdict[str, list[int]](list)
         for record in sorted(records, key=get_offset):
             self._records[record.key].append(record)
+            self._offsets[record.key].append(get_offset(record))
 
     def find_between(self, before: LogRecord, after: LogRecord) -> Sequence[LogRecord]:
         """Return the records strictly between two records of one partition."""
-        partition = self._records[before.key]
-        start = bisect_right(partition, get_offset(before), key=get_offset)
-        end = bisect_left(partition, get_offset(after), key=get_offset)
-        return partition[start:end]
+        offsets = self._offsets[before.key]
+        start, end = bisect_right(offsets, get_offset(before)), bisect_left(offsets, get_offset(after))
+        return self._records[before.key][start:end]
 
 
 def format_offset(record: LogRecord) -> str:

@@ -24,8 +24,6 @@ def find_circular_flow(log: IndexedLog, senders: Mapping[LogRecord, LogRecord]) 
     `senders` maps polls to the sends of their records.
     """
     history, is_transaction = log.history, log.history.calls("txn")
-    if not is_transaction.any():
-        return
     # A transaction's sends become visible only after its polls, so a cycle is impossible. Any other
     # operation that both sends and polls gives no such order: two of them can each send, and then each
     # poll the other's record. So the edges that start at such an operation are left out.

@@ -11,65 +11,57 @@ Each `send` or `poll` below is one record, whose `key` is its partition and whos
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 import numpy as np
 
 from dscheck.consistency.deliveries import transactions
-from dscheck.consistency.deliveries.indexed_log import (
-    IndexedLog,
-    Occurrence,
-    OffsetIndex,
-    format_offset,
-)
+from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
 from dscheck.consistency.deliveries.messages import collect_unreceived, group_by_message, identify
 from dscheck.consistency.deliveries.records import LogRecord, get_offset
+from dscheck.consistency.deliveries.skipped import Skip
 from dscheck.consistency.operation_formatting import format_transaction
 from dscheck.histories.history import OK
 
 
-def find_missing(log: IndexedLog, final: MissingRecords) -> list[Occurrence]:
-    """Find the acknowledged records that a consumer passed or all final reads lack, and torn writes."""
-    passed_by = _find_passed(log)
-    lost = (_report_lost(log, send, poll) for send, poll in passed_by.items())
-    gone = (
-        report_missing_at_end(log, send, row) for send, row in final.lost.items() if send not in passed_by
-    )
-    return [*lost, *gone, *_find_torn_writes(log)]
+def find_missing(log: IndexedLog, skips: Iterable[Skip], final: MissingRecords) -> list[Occurrence]:
+    """Find the acknowledged records that consumers passed or all final reads lack, and torn writes."""
+    lost = {skip.send: report_skip(log, skip) for skip in skips if skip.excuse is None}
+    return [*_add_missing_at_end(log, lost, final), *_find_torn_writes(log)]
 
 
-def find_unpolled_below_furthest(log: IndexedLog) -> Iterator[Occurrence]:
-    """Find acknowledged records that no poll returned, although some poll reached their offsets."""
-    furthest = {poll.key: poll for poll in sorted(log.polled, key=get_offset)}
-    return (
-        _report_lost(log, send, furthest[send.key])
+def find_unpolled_below_furthest(log: IndexedLog, final: MissingRecords) -> list[Occurrence]:
+    """Find acknowledged records that no poll returned, although a poll or a final read reached them."""
+    lost = {
+        send: report_skip(log, Skip(send, log.furthest[send.key]))
         for send in log.unreceived
-        if send.key in furthest and get_offset(send) <= get_offset(furthest[send.key])
-    )
-
-
-def _find_passed(log: IndexedLog) -> dict[LogRecord, LogRecord]:
-    """Map each missing send to a poll of another record at its offset, or of the next record beyond it."""
-    by_offset = {(poll.key, poll.offset): poll for poll in log.polled}
-    passed_by = {
-        send: by_offset[send.key, send.offset]
-        for send in log.unreceived
-        if (send.key, send.offset) in by_offset
+        if send.key in log.furthest and get_offset(send) <= get_offset(log.furthest[send.key])
     }
-    index = OffsetIndex(log.unreceived)
-    for before, after in log.successive_polls:
-        for send in index.find_between(before, after):
-            passed_by.setdefault(send, after)
-    return passed_by
+    return _add_missing_at_end(log, lost, final)
 
 
-def _report_lost(log: IndexedLog, send: LogRecord, poll: LogRecord) -> Occurrence:
-    missing = log.format_value(send)
+def _add_missing_at_end(
+    log: IndexedLog, lost: Mapping[LogRecord, Occurrence], final: MissingRecords
+) -> list[Occurrence]:
+    gone = (report_missing_at_end(log, send, row) for send, row in final.lost.items() if send not in lost)
+    return [*lost.values(), *gone]
+
+
+def report_skip(log: IndexedLog, skip: Skip) -> Occurrence:
+    send, poll = skip.send, skip.poll
+    missing, polled, records = log.format_value(send), log.format_poll(poll), [send, poll]
     if log.messages[identify(send)].polls:
         missing += f" from offset {send.offset}"
-    sentence = f"{log.format_send(send)}, and {log.format_poll(poll)}, but no poll returned {missing}"
-    return Occurrence("lost-write", sentence, (send, poll))
+    if skip.before is not None:
+        polled += f" after offset {skip.before.offset}"
+        records.append(skip.before)
+    if skip.end is not None:
+        later = log.senders[poll]
+        polled += f", which {log.format_client(later)} sent later, and then reached the end"
+        records += [later, poll._replace(row=skip.end)]
+    sentence = f"{log.format_send(send)}, and {polled}, but no poll returned {missing}"
+    return Occurrence("lost-write", sentence, tuple(records))
 
 
 def report_missing_at_end(log: IndexedLog, send: LogRecord, row: int) -> Occurrence:
@@ -100,7 +92,7 @@ def _find_torn_writes(log: IndexedLog) -> Iterator[Occurrence]:
         key: transactions.PartitionCoverage(
             history,
             [record for record in (*log.acknowledged, *log.polled) if record.key == key],
-            [(before, after) for before, after in log.successive_polls if before.key == key]
+            [(before, after) for before, after in log.jumps if before.key == key]
             + [(record, record) for record in log.polled if record.key == key],
         )
         for key in keys

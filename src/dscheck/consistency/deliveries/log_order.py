@@ -36,8 +36,8 @@ def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
 
 def find_nonconsecutive_polls(log: IndexedLog) -> Iterator[Occurrence]:
     """Find consumers that went back, or that skipped a record which some other poll returned."""
-    index = OffsetIndex(log.polled)
-    for before, after in log.successive_polls:
+    index = OffsetIndex(log.polled if log.jumps else ())
+    for before, after in log.jumps:
         if get_offset(after) <= get_offset(before):
             yield Occurrence("nonmonotonic-poll", _format_move(log, before, after), (before, after))
         elif skipped := index.find_between(before, after):

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from dscheck.common.formatting import format_times, join_with_and
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence, format_offset
-from dscheck.consistency.deliveries.messages import Message, identify
+from dscheck.consistency.deliveries.messages import Message
 from dscheck.consistency.deliveries.records import LogRecord
 
 
@@ -29,9 +29,12 @@ def _find_early_polls(log: IndexedLog) -> Iterator[Occurrence]:
     """Find polls that completed before the earliest send that can have written their record began."""
     invoked, returned = log.history.invoked.tolist(), log.history.returned.tolist()
     for poll in log.polled:
-        message = log.messages[identify(poll)]
-        send = log.senders.get(poll) or next(iter(message.sends or message.failed), None)
-        if send is None or invoked[send.row] <= returned[poll.row]:
+        message = log.messages[poll.key, poll.value]
+        attempts = message.sends or message.failed
+        if not attempts:
+            continue
+        send = log.senders.get(poll, attempts[0]) if len(message.sends) > 1 else attempts[0]
+        if invoked[send.row] <= returned[poll.row]:
             continue
         if message.failed and invoked[message.failed[0].row] <= returned[poll.row]:
             yield _report_aborted(log, poll, message.failed[0])

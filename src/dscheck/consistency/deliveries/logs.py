@@ -16,6 +16,7 @@ from typing import Final
 
 import numpy as np
 
+from dscheck.common.account import Doubt
 from dscheck.common.formatting import plural
 from dscheck.consistency.deliveries import log_losses, transactions
 from dscheck.consistency.deliveries.indexed_log import IndexedLog, Occurrence
@@ -26,9 +27,10 @@ from dscheck.consistency.deliveries.messages import identify
 from dscheck.consistency.deliveries.records import LogRecord
 from dscheck.consistency.deliveries.send_matching import explain_equal_values, guess_senders
 from dscheck.consistency.deliveries.send_order import SendOrder
-from dscheck.consistency.deliveries.unread import count_unread, mark_committed
+from dscheck.consistency.deliveries.skipped import Skip, find_skips
+from dscheck.consistency.deliveries.unread import explain_unread, list_unread, mark_committed
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
-from dscheck.histories.history import INFO, OK, History
+from dscheck.histories.history import FAIL, INFO, OK, History
 from dscheck.histories.values import NIL
 
 _INFORMAL_NAMES: Final = {
@@ -57,11 +59,12 @@ class LogChecker:
             history.calls("txn") & (history.argument == NIL) & (history.outcome == INFO)
         )
         """The unfinished transactions whose steps were not recorded."""
+        self._compactions = np.flatnonzero(history.calls("compact") & (history.outcome != FAIL))
+        self._sent_count = sum(len(message.sends) for message in self._log.messages.values())
         self.is_vacuous = not self._log.polled
 
     def __str__(self) -> str:
-        sent = sum(len(message.sends) for message in self._log.messages.values())
-        return f"{plural(sent, 'record')} sent, {len(self._log.polled):,} polled"
+        return f"{plural(self._sent_count, 'record')} sent, {len(self._log.polled):,} polled"
 
     def tests_session_order(self) -> bool:
         """Whether a record was polled, or some process has two sends with offsets in one partition."""
@@ -73,24 +76,23 @@ class LogChecker:
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
         """Return a warning if some committed records were never polled."""
-        return (f"{self.unpolled}: poll every partition to its end",) if self.unpolled else ()
+        return (str(self.unpolled),) if self.unpolled else ()
 
     @cached_property
-    def unpolled(self) -> str:
-        """A sentence on the committed records that no poll returned; empty if there are none."""
-        log = self._log
-        count = count_unread(log, mark_committed(log))
-        if not count:
-            return ""
-        are_acknowledged = count == count_unread(log, log.history.outcome == OK)
-        noun = "acknowledged record" if are_acknowledged else "committed record"
-        return f"polling ended with {plural(count, noun)} unread"
+    def unpolled(self) -> Doubt | None:
+        """The doubt about the committed records that no poll returned; None if there are none."""
+        unread = list_unread(self._log, mark_committed(self._log))
+        return explain_unread(self._log, unread, self._skips) if unread else None
+
+    @cached_property
+    def _skips(self) -> dict[LogRecord, Skip]:
+        return find_skips(self._log)
 
     def find_lost(self) -> Finding:
         """Find acknowledged records that consumers passed without polling them."""
         log = self._log
         final = log_losses.compare_final_polls(log)
-        finding = self._summarise(log_losses.find_missing(log, final))
+        finding = self._summarise(log_losses.find_missing(log, self._skips.values(), final))
         if finding.anomalies or finding.inconclusive:
             return finding
         # A record that only some final reads lack is not lost, but the system had not settled either.
@@ -113,23 +115,33 @@ class LogChecker:
         log = self._log
         if self.is_vacuous:
             return Finding(inconclusive="no record was polled")
-        finding = self._summarise(log_losses.find_unpolled_below_furthest(log))
-        unplaced = count_unread(log, log.history.outcome == OK) - len(log.unreceived)
-        if finding.anomalies or not unplaced:
+        finding = self._summarise(
+            log_losses.find_unpolled_below_furthest(log, log_losses.compare_final_polls(log))
+        )
+        if finding.anomalies or finding.inconclusive:
             return finding
-        problem = f"the offsets do not show whether polling reached {plural(unplaced, 'unread record')}"
-        return Finding(inconclusive=f"{problem}: poll every partition to its end, and record all offsets")
+        # A poll whose offset is unknown may be beyond any record of its partition.
+        open_ended = {poll.key for poll in log.polled_without_offset if not log.locate([poll])}
+        placed = {send for send in log.unreceived if send.key not in open_ended}
+        unplaced = [send for send in list_unread(log, log.history.outcome == OK) if send not in placed]
+        if not unplaced:
+            return finding
+        problem = f"the offsets do not show whether polling reached {plural(len(unplaced), 'unread record')}"
+        remedy = "poll every partition to its end, and record all offsets"
+        return Finding(inconclusive=f"{problem}: {log.format_send(unplaced[0])}; {remedy}")
 
     def find_duplicates(self) -> Finding:
         """Find records that were polled more often than they were sent, or before they were committed."""
         log = self._log
-        finding = self._summarise([*find_surplus_records(log), *self._find_dirty_reads(log.senders)])
+        has_transactions = log.history.calls("txn").any()
+        dirty_reads = self._find_dirty_reads(log.senders) if has_transactions else []
+        finding = self._summarise([*find_surplus_records(log), *dirty_reads])
         if finding.reason or finding.anomalies:
             return finding
         # Without their offsets, two polls of a message may show one record or two.
         repeated = (poll for poll in log.polled_without_offset if len(log.messages[identify(poll)].polls) > 1)
         reason = self._request_offsets(repeated)
-        if not reason and len(log.senders) < len(log.polled) and log.history.calls("txn").any():
+        if not reason and has_transactions and len(log.senders) < len(log.polled):
             suspected = self._find_dirty_reads(guess_senders(log))
             reason = explain_equal_values(suspected[0].sentence) if suspected else None
         return Finding(inconclusive=reason)
@@ -192,7 +204,8 @@ class LogChecker:
     def _summarise(self, occurrences: Iterable[Occurrence]) -> Finding:
         """Return one anomaly per kind, with its first occurrence as the witness.
 
-        A record without a sender is no proof if a transaction with unknown steps may have sent it.
+        A record without a sender is no proof if a transaction with unknown steps may have sent it. Nor is a
+        missing record, if the log was compacted before the poll.
         """
         by_name, inconclusive = defaultdict[str, list[Occurrence]](list), None
         for case in occurrences:
@@ -200,6 +213,10 @@ class LogChecker:
                 inconclusive = (
                     "the records with no known sender may come from an unfinished transaction whose steps "
                     "were not recorded"
+                )
+            elif case.name in ("lost-write", "torn-write", "poll-skip") and self._may_be_compacted(case):
+                inconclusive = (
+                    inconclusive or f"{case.sentence}; a call of compact may have removed the record"
                 )
             else:
                 by_name[case.name].append(case)
@@ -211,6 +228,14 @@ class LogChecker:
                 Anomaly(name=name, everyday=_INFORMAL_NAMES[name], witness=witness, count=len(cases))
             )
         return Finding(anomalies=tuple(anomalies), inconclusive=inconclusive)
+
+    def _may_be_compacted(self, case: Occurrence) -> bool:
+        """Whether a call of `compact` was invoked before the operations of a witness had completed."""
+        history = self._log.history
+        if not len(self._compactions) or not history.ordered_in_time:
+            return bool(len(self._compactions))
+        completed = max(history.returned[record.row] for record in case.records)
+        return bool(history.invoked[self._compactions[0]] < completed)
 
     def _may_have_unknown_sender(self, polled: LogRecord) -> bool:
         """Whether an unfinished transaction without steps was invoked before this poll completed."""

@@ -30,6 +30,15 @@ class Message:
     def list_sends_without_offset(self) -> list[LogRecord]:
         return [send for send in self.sends if send.offset is None]
 
+    def has_unclaimed_copy(self) -> bool:
+        if len(self.sends) != 1:
+            return bool(self.list_unclaimed_copies())
+        claimed = self.sends[0].offset
+        for poll in self.polls:  # noqa: SIM110 (twice as fast as `any`)
+            if poll.offset != claimed and poll.offset is not None:
+                return True
+        return False
+
     def list_unclaimed_copies(self) -> list[LogRecord]:
         """Return the first poll of each offset that no send returned, from the lowest offset up."""
         claimed = {None, *(send.offset for send in self.sends)}
@@ -59,10 +68,10 @@ def group_by_message(
 ) -> dict[tuple[str, int], Message]:
     messages, is_failed = defaultdict[tuple[str, int], Message](Message), (history.outcome == FAIL).tolist()
     for send in sent:
-        message = messages[identify(send)]
+        message = messages[send.key, send.value]
         (message.failed if is_failed[send.row] else message.sends).append(send)
     for poll in polled:
-        messages[identify(poll)].polls.append(poll)
+        messages[poll.key, poll.value].polls.append(poll)
     return dict(messages)
 
 

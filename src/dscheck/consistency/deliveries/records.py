@@ -17,14 +17,15 @@ has a *row* for each operation, and stores values as integer *codes*; NIL is the
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Sequence
+from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from dscheck.histories.history import OK, History, Operation
-from dscheck.histories.values import NIL
+from dscheck.histories.history import OK, History
+from dscheck.histories.values import ATOM, COMPOUND, LIST, MAP, NIL, Values
 from dscheck.specifications.log import NO_OFFSET
 from dscheck.specifications.numbers import is_number
 from dscheck.specifications.specification import format_literal
@@ -49,8 +50,9 @@ class LogRecord(NamedTuple):
 
 
 class _MalformedStepError(ValueError):
-    def __init__(self, expected: str, value: Any) -> None:
-        super().__init__(f"{expected}, not {format_literal(value)}")
+    def __init__(self, problem: str, fix: str = _RESHAPE_FIX) -> None:
+        super().__init__(problem)
+        self.fix = fix
 
 
 def has_transactions(history: History) -> bool:
@@ -61,10 +63,13 @@ def has_transactions(history: History) -> bool:
 
 def mark_polls(history: History) -> npt.NDArray[np.bool_]:
     """Return a mask of the operations that poll. A transaction counts too if its steps are unknown."""
-    is_poll = history.calls("poll")
-    for row in np.flatnonzero(history.calls("txn")):
-        steps = history.values.value(int(history.argument[row]))
-        is_poll[row] = not are_steps(steps) or any(step[0] == "poll" for step in steps)
+    is_poll, parser = history.calls("poll"), _Parser(history.values)
+    is_transaction = history.calls("txn")
+    is_compound = (history.argument >= COMPOUND) & (history.argument < ATOM)
+    rows = np.flatnonzero(~is_poll & (is_transaction | is_compound))
+    for row, argument in zip(rows.tolist(), history.argument[rows].tolist(), strict=True):
+        steps = parser.list_steps(argument)
+        is_poll[row] = is_transaction[row] if steps is None else any(map(parser.is_poll, steps))
     return is_poll
 
 
@@ -109,77 +114,133 @@ def extract_records(history: History) -> tuple[list[LogRecord], list[LogRecord]]
 
     Raises HistoryError for a malformed step, and for a transaction with any other kind of step.
     """
-    sent, polled = list[LogRecord](), list[LogRecord]()
-    for row in range(len(history)):
-        operation = history.operation(row)
-        if operation.function == "txn" and not (operation.argument is None or are_steps(operation.argument)):
-            raise history.error_at(
-                row,
+    parser = _Parser(history.values)
+    columns = history.function, history.outcome == OK, history.key, history.argument, history.result
+    operations = zip(*(column.tolist() for column in columns), strict=True)
+    for row, (function, is_ok, key, argument, result) in enumerate(operations):
+        try:
+            parser.add_operation(row, history.functions[function], is_ok, key, argument, result)
+        except _MalformedStepError as error:
+            raise history.error_at(row, str(error), fix=error.fix) from None
+    return parser.sent, parser.polled
+
+
+class _Parser:
+    """Collects the records of operations. It works on codes, since decoding all values would be slow."""
+
+    def __init__(self, values: Values) -> None:
+        self.sent: list[LogRecord] = []
+        self.polled: list[LogRecord] = []
+        self._values = values
+        self._decode = cache(values.value)
+        self._name_partition = cache(partial(name_partition, values))
+        self._row = self._position = 0
+        """Those of the next record."""
+
+    def add_operation(
+        self, row: int, function: str, is_ok: bool, key: int, argument: int, result: int
+    ) -> None:
+        self._row, self._position = row, 0
+        steps = self.list_steps(argument)
+        if function == "txn" and steps is None and argument != NIL:
+            raise _MalformedStepError(
                 "a transaction on a log has a step other than send and poll",
                 fix='the valid steps are ["send", key, value] and ["poll"]',
             )
-        try:
-            records = list(_parse_steps(operation))
-        except _MalformedStepError as error:
-            raise history.error_at(row, str(error), fix=_RESHAPE_FIX) from None
-        for position, (step, key, offset, value) in enumerate(records):
-            record = LogRecord(
-                row, "" if key is None else str(key), offset, history.values.code(value), position
-            )
-            (sent if step == "send" else polled).append(record)
-    return sent, polled
+        if steps := (is_ok and self.list_steps(result)) or steps:
+            for step in steps:
+                self._add_step(step, is_ok, key)
+        elif function == "send":
+            if is_ok and type(offset := self._values.value(result)) is int:
+                self._add_send(key, offset, argument)
+            else:  # as in a step, [nil, value] is a value whose offset is unknown
+                record = self._parse_record(argument) if is_ok else None
+                self._add_send(key, None, record[1] if record and record[0] is None else argument)
+        elif function == "poll" and is_ok:
+            self._add_poll(key, result)
+
+    def _add_step(self, step: Sequence[int], is_ok: bool, key: int) -> None:
+        operands = step[1:]
+        if self.is_poll(step):
+            if is_ok and operands:
+                self._add_poll(key, operands[0])
+            return
+        if len(operands) != 2:
+            found = format_literal(tuple(map(self._values.value, step)))
+            raise _MalformedStepError(f'a send must be ["send", key, value], not {found}')
+        key, value = operands
+        # Only a send that succeeded has [offset, value] in place of the plain value.
+        self._add_send(key, *((is_ok and self._parse_record(value)) or (None, value)))
+
+    def _add_send(self, key: int, offset: int | None, value: int) -> None:
+        offset = None if offset == NO_OFFSET else offset
+        self.sent.append(LogRecord(self._row, self._name_partition(key), offset, value, self._position))
+        self._position += 1
+
+    def _add_poll(self, key: int, result: int) -> None:
+        if (pairs := self._list_items(result)) is not None:
+            self._add_polled(key, pairs, result)
+        elif (entries := self._list_items(result, MAP)) is not None:
+            for partition, records in zip(entries[::2], entries[1::2], strict=True):
+                if records != NIL:
+                    self._add_polled(partition, self._list_items(records), result)
+        elif self._values.value(result):
+            raise self._refuse_poll(result)
+
+    def _add_polled(self, key: int, pairs: Sequence[int] | None, result: int) -> None:
+        if pairs is None:
+            raise self._refuse_poll(result)
+        for pair in pairs:
+            if (record := self._parse_record(pair)) is None:
+                raise self._refuse_poll(result)
+            offset, value = record
+            self.polled.append(LogRecord(self._row, self._name_partition(key), offset, value, self._position))
+            self._position += 1
+
+    def _refuse_poll(self, result: int) -> _MalformedStepError:
+        expected = "poll must return a list of [offset, value], or a map of such lists by partition"
+        return _MalformedStepError(f"{expected}, not {format_literal(self._values.value(result))}")
+
+    def _parse_record(self, code: int) -> tuple[int | None, int] | None:
+        """Return the offset, which may be None, and the value's code; None unless it is [offset, value]."""
+        pair = self._list_items(code)
+        if pair is None or len(pair) != 2:
+            return None
+        if NIL < pair[0] < COMPOUND:  # a small integer is its own code
+            return pair[0], pair[1]
+        offset = self._values.value(pair[0])
+        return (offset, pair[1]) if offset is None or is_number(offset) else None
+
+    def is_poll(self, step: Sequence[int]) -> bool:
+        return bool(self._decode(step[0]) == "poll")
+
+    def list_steps(self, code: int) -> list[Sequence[int]] | None:
+        """Return the items of each step; None unless the value is a list of steps, as for `are_steps`."""
+        if (items := self._list_items(code)) is None:
+            return None
+        steps = []
+        for item in items:
+            step = self._list_items(item)
+            if not step or step[0] < ATOM or self._decode(step[0]) not in STEPS:
+                return None
+            steps.append(step)
+        return steps
+
+    def _list_items(self, code: int, kind: int = LIST) -> Sequence[int] | None:
+        """Return the codes of the items of a compound value; None unless it is one of this kind."""
+        if COMPOUND <= code < ATOM and self._values.kinds[code - COMPOUND] == kind:
+            return self._values.item_codes(code)
+        return None
 
 
-def _parse_steps(operation: Operation) -> Iterator[tuple[str, Any, int | None, Any]]:
-    """Yield (`send` or `poll`, partition, offset if known, value) for each record of an operation."""
-    is_ok = operation.outcome == "ok"
-    for step, *operands in _list_steps(operation):
-        if step == "send":
-            if len(operands) != 2:
-                raise _MalformedStepError('a send must be ["send", key, value]', (step, *operands))
-            key, value = operands
-            offset = None
-            # Only a send that succeeded has [offset, value] in place of the plain value.
-            if is_ok and _is_record(value):
-                offset, value = value
-            yield step, key, None if offset == NO_OFFSET else offset, value
-        elif step == "poll" and is_ok and operands and (polled := operands[0]):
-            by_key = polled.items() if isinstance(polled, Mapping) else [(operation.key, polled)]
-            for key, pairs in by_key:
-                if not isinstance(pairs, tuple | None) or not all(map(_is_record, pairs or ())):
-                    expected = (
-                        "poll must return a list of [offset, value], or a map of such lists by partition"
-                    )
-                    raise _MalformedStepError(expected, polled)
-                yield from ((step, key, offset, value) for offset, value in pairs or ())
+def name_partition(values: Values, key: int) -> str:
+    """Return the `key` of a record, given its code."""
+    return "" if key == NIL else str(values.value(key))
 
 
-def _list_steps(operation: Operation) -> Any:
-    """Return an operation as a list of steps in Jepsen's encoding, with its results if it succeeded.
-
-    The first two cases are in that encoding already. The others convert dscheck's, here on the key k:
-
-        poll() -> [[0, "a"]]           [["poll", [[0, "a"]]]]
-        send("a") -> 0                 [["send", k, [0, "a"]]]
-        send("a"), without an offset   [["send", k, "a"]]
-
-    Any other function, such as `assign`, gives a step of its own name, which `_parse_steps` ignores.
-    """
-    is_ok = operation.outcome == "ok"
-    if is_ok and are_steps(operation.result):
-        return operation.result
-    if are_steps(operation.argument):
-        return operation.argument
-    if operation.function == "poll":
-        return (("poll", operation.result),)
-    if operation.function == "send" and is_ok and type(operation.result) is int:
-        return (("send", operation.key, (operation.result, operation.argument)),)
-    return ((operation.function, operation.key, operation.argument),)
-
-
-def _is_record(value: Any) -> bool:
-    """Whether a value is [offset, value]; the offset may be nil."""
-    return isinstance(value, tuple) and len(value) == 2 and (value[0] is None or is_number(value[0]))
+def get_place(record: LogRecord) -> tuple[int, int]:
+    """Return a key that sorts records in order of invocation."""
+    return record.row, record.position
 
 
 def get_offset(record: LogRecord) -> int:

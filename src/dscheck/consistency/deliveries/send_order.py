@@ -161,8 +161,13 @@ class SendOrder:
         self, copies: Mapping[LogRecord, LogRecord], lower: Sequence[_Placement], upper: Sequence[_Placement]
     ) -> list[_Inversion]:
         """Compare the sends that returned an offset or have one of `copies`, and the bounds on others."""
-        placements = (_Placement(send, copies.get(send, send)) for send in self._log.sent)
-        placed = [placement for placement in placements if placement.record.offset is not None]
+        sends = self._log.sent
+        records = [copies.get(send, send) for send in sends] if copies else sends
+        if not lower and not upper and self._are_in_order(records):
+            return []
+        placed = [
+            _Placement(*pair) for pair in zip(sends, records, strict=True) if pair[1].offset is not None
+        ]
         inversions = list(self._compare_operations([*placed, *lower], [*placed, *upper]))
         if attempts := self._find_storing_attempts([after.record for _, after in inversions], copies):
             later = (one._replace(send=attempts.get(one.record, one.send)) for one in placed)
@@ -175,6 +180,27 @@ class SendOrder:
             and after.offset <= before.offset
         )
         return sorted(inversions, key=lambda inversion: inversion.after.send.row)
+
+    def _are_in_order(self, records: Sequence[LogRecord]) -> bool:
+        """Whether the offsets are distinct, and no send precedes one with a lower offset.
+
+        `records` has the record of each send. This fast test spares a correct log the search for witnesses.
+        """
+        partitions = defaultdict[tuple[int, str], list[tuple[int, int, int]]](list)
+        for send, record in zip(self._log.sent, records, strict=True):
+            if record.offset is not None:
+                partitions[self._clients[send.row], send.key].append((record.offset, send.row, send.position))
+        for entries in partitions.values():
+            entries.sort()
+            latest_start, previous_offset, positions = -1, None, dict[int, int]()
+            for offset, row, position in entries:
+                if offset == previous_offset or self._returned[row] < latest_start:
+                    return False
+                if position < positions.get(row, 0):
+                    return False
+                latest_start = max(latest_start, self._invoked[row])
+                previous_offset, positions[row] = offset, position
+        return True
 
     def _compare_operations(
         self, earlier: Sequence[_Placement], later: Sequence[_Placement]

@@ -190,14 +190,13 @@ def _mark_echoes(history: History, rows: Codes, kind: ResultKind) -> npt.NDArray
     """
     if kind is ResultKind.BOOLEAN:
         return np.zeros(len(rows), np.bool_)
-    # True and false have a meaning of their own, unless any result is an acknowledgement.
-    booleans = (
-        [] if kind is ResultKind.ACKNOWLEDGEMENT else [history.values.code(True), history.values.code(False)]
-    )
     echoes: npt.NDArray[np.bool_] = history.result[rows] == history.argument[rows]
     if kind is ResultKind.NUMBER:
         echoes &= history.result[rows] >= COMPOUND  # a small integer may be the real count or value
-    return echoes & ~np.isin(history.result[rows], booleans)
+    # True and false have a meaning of their own, unless any result is an acknowledgement.
+    if kind is not ResultKind.ACKNOWLEDGEMENT and echoes.any():  # finding their codes decodes all values
+        echoes &= ~np.isin(history.result[rows], [history.values.code(True), history.values.code(False)])
+    return echoes
 
 
 def treat_true_as_acknowledgement(
