@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from time import monotonic
 from typing import Final
 
+from dscheck.recording.runtime import monotonic
 from dscheck.recording.systems.system import NoEffect, NotLeader, Session
 from dscheck.recording.workloads.workload import Client
 

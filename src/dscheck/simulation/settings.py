@@ -27,7 +27,7 @@ from dscheck.harness.plan import (
 )
 
 MAX_NODES: Final = 100
-REVISION: Final = 3
+REVISION: Final = 4
 """The current value of `Settings.revision`."""
 DEFAULT_CLIENTS_PER_NODE: Final = 10
 """Calls come in bursts of up to 8. With more clients than that, all calls of a burst can overlap."""
@@ -106,7 +106,8 @@ class Settings:
     """The version of the rules for executing a plan. A saved plan keeps its own, so that it repeats exactly.
 
     Revision 1 is that of release 0.3.0, whose files lack this field. From revision 3 on, a node of a run
-    with the fault `power` stops after each write that can be torn.
+    with the fault `power` stops after each write that can be torn. From revision 4 on, some workloads make
+    further reads.
     """
 
     def __post_init__(self) -> None:

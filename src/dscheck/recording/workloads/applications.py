@@ -39,7 +39,11 @@ class Bank(Workload):
     }
 
     def act(self, client: Client) -> None:
-        if client.random.random() < 0.5:
+        choice = client.random.random()
+        if choice < 0.25 and self._plan_revision > 3:
+            _read_each_balance(client)
+            return
+        if choice < 0.5:
             _read_balances(client)
             return
         source, target = client.random.sample(range(_ACCOUNT_COUNT), 2)
@@ -64,6 +68,15 @@ def _read_balances(client: Client) -> None:
         if missing := set(range(_ACCOUNT_COUNT)) - {account for account, _ in rows}:
             raise explain_missing_row(client.session, "accounts", min(missing))
         call.result = {str(account): balance for account, balance in rows}
+
+
+def _read_each_balance(client: Client) -> None:
+    """Read the accounts one by one. That can show read skew, whereas one statement sees a snapshot."""
+    with client.call("read") as call:
+        call.result = {
+            str(account): read_row(client.session, "accounts", "balance", account)[0]
+            for account in range(_ACCOUNT_COUNT)
+        }
 
 
 class Payments(Workload):
@@ -131,16 +144,23 @@ class RateLimiter(Workload):
     }
 
     def act(self, client: Client) -> None:
-        self._request_token(client, self.key(client, uses=30))
+        self._request_token(client, self.key(client, uses=30), _read_clock())
 
     def finish(self, client: Client) -> None:
-        """Request a token from every bucket, which is the only way to observe it."""
-        for [key] in self._resume_keys(client):
-            self._request_token(client, key)
+        """Empty every bucket, which is the only way to count its tokens.
 
-    def _request_token(self, client: Client, key: int) -> None:
+        These requests have the time 0. At the present time every bucket is full again, even after a loss.
+        """
+        for [key] in self._resume_keys(client):
+            if self._plan_revision <= 3:
+                self._request_token(client, key, _read_clock())
+                continue
+            for _ in range(_CAPACITY + 1):
+                if not self._request_token(client, key, 0):
+                    break
+
+    def _request_token(self, client: Client, key: int, now: int) -> bool:
         """Refill a bucket for the time since `moment`, its last request, and try to take a token."""
-        now = monotonic_ns() // _TICK_NS * _TICK_NS
         with client.call("allow", now, key=key) as call:
             tokens, latest = read_row(client.session, "buckets", "tokens, moment", key)
             now = max(now, latest)  # a request with a later timestamp may have overtaken this one
@@ -152,3 +172,8 @@ class RateLimiter(Workload):
                 now,
                 key,
             )
+        return bool(call.result)
+
+
+def _read_clock() -> int:
+    return monotonic_ns() // _TICK_NS * _TICK_NS

@@ -28,8 +28,13 @@ class RegisterCalls(Workload):
     def finish(self, client: Client) -> None:
         """Read every register."""
         for [key] in self._resume_keys(client):
-            with client.call("read", key=key) as call:
-                call.result = client.session.read(key)
+            _read_register(client, key)
+
+
+def _read_register(client: Client, key: int) -> int | None:
+    with client.call("read", key=key) as call:
+        call.result = value = client.session.read(key)
+    return value
 
 
 class CompareAndSet(RegisterCalls):
@@ -40,14 +45,12 @@ class CompareAndSet(RegisterCalls):
 
     def act(self, client: Client) -> None:
         key, new = self.key(client, uses=50), client.next()
-        with client.call("read", key=key) as call:
-            call.result = client.session.read(key)
+        old = _read_register(client, key)
         choice = client.random.random()
         if choice < 0.25:
             with client.call("write", new, key=key):
                 client.session.write(key, new)
         elif choice < 0.5:
-            old = call.result
             with client.call("cas", (old, new), key=key) as call:
                 call.result = client.session.cas(key, old, new)
                 # A user's `cas` may return None whether or not it wrote. `new` is unique, so a read of it
@@ -64,9 +67,10 @@ def _has_value(client: Client, key: int, value: int) -> bool:
 
 
 class ReadYourWrites(RegisterCalls):
-    """A client writes, reconnects as if behind a load balancer, and reads the same key.
+    """A client reads a key, writes it, reconnects as if behind a load balancer, and reads it again.
 
-    The read is stale if the new connection leads to a lagging replica.
+    The second read is stale if the new connection leads to a lagging replica. The first finds a node that
+    lags behind the others: a follower that redirects the write, or a node that shows only its own at once.
     """
 
     needs = "registers"
@@ -74,11 +78,12 @@ class ReadYourWrites(RegisterCalls):
 
     def act(self, client: Client) -> None:
         key, value = self.key(client, uses=12), client.next()
+        if self._plan_revision > 3:
+            _read_register(client, key)
         with client.call("write", value, key=key):
             client.session.write(key, value)
         client.session.close()
-        with client.call("read", key=key) as call:
-            call.result = client.session.read(key)
+        _read_register(client, key)
 
 
 class Counter(Workload):

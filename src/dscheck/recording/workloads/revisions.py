@@ -12,9 +12,9 @@ entry's `version` is the revision of its last change. An error in a call ends th
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from time import monotonic
 from typing import Any, ClassVar, Final
 
+from dscheck.recording.runtime import monotonic
 from dscheck.recording.systems.key_value.etcd_store import Fields, LeaseUnknown
 from dscheck.recording.systems.system import System
 from dscheck.recording.workloads.revision_calls import PROBE_KEY, open_store, read_range, record_call

@@ -8,9 +8,9 @@ to check, so the watcher raises `ProtocolError`, which is reported as a violatio
 from __future__ import annotations
 
 import re
-from time import monotonic
 from typing import Final
 
+from dscheck.recording.runtime import monotonic
 from dscheck.recording.systems.findings import GRACE_SECONDS, ProtocolError
 from dscheck.recording.systems.key_value.etcd_gateway import GatewayError, GatewayStream
 from dscheck.recording.systems.key_value.etcd_store import Fields, ForeignCompaction

@@ -19,7 +19,7 @@ reply that is wrong.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from typing import Any, ClassVar, Final
 
@@ -71,14 +71,19 @@ class Kafka(NodeWorkload):
                     self._commit(client, offsets)
 
     def finish(self, client: Client) -> None:
-        """Poll every log from its start to its end. Polls may be stale, so repeat one that ends early."""
+        """Poll every log from its start to its end. Polls may be stale, so repeat one that ends early.
+
+        A node may deliver a whole log from offset 0, and yet nothing to a consumer that waits at a later
+        offset. So only half of a reply that reaches the end is taken, until a poll starts at the last record.
+        """
         ends = {key: max(offsets) for key, offsets in self._acknowledged.items()}
         positions = dict.fromkeys(ends, 0)
+        halved_at = ends if self.run_settings.revision > 3 else {}
         # `ends` never changes, so the loop is skipped if nothing was sent, and otherwise ends at the first
         # poll without new records.
         while ends:
             expects_more = any(positions[key] <= end for key, end in ends.items())
-            if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1):
+            if not _poll(client, list(ends), positions, _MAX_STALE_REPLIES if expects_more else 1, halved_at):
                 break
         self._check_commits(client)
 
@@ -148,19 +153,31 @@ def _list_committed(client: Client, keys: list[str]) -> dict[str, int]:
     return listed or {}
 
 
-def _poll(client: Client, keys: list[str], positions: dict[str, int], attempts: int = 1) -> dict[str, int]:
+def _poll(
+    client: Client,
+    keys: list[str],
+    positions: dict[str, int],
+    attempts: int = 1,
+    halved_at: Mapping[str, int] = {},
+) -> dict[str, int]:
     """Poll, and advance the positions. Return the last offset of each key that had new records.
 
     An empty reply is retried, for up to `attempts` requests in all. The history records them as one call,
-    because the checker would take an empty poll for the end of a final read.
+    because the checker would take an empty poll for the end of a final read. If a key's records reach its
+    offset in `halved_at`, the consumer ignores their second half, and so polls it again.
     """
     session, offsets = get_session(client), {key: positions.get(key, 0) for key in keys}
-    with client.call("poll") as call:
+    # The offsets of a final poll explain a report that it lacks a record.
+    with client.call("poll", offsets if halved_at else None) as call:
         for _ in range(attempts):
             logs = session.request({"type": "poll", "offsets": offsets}, "msgs")["msgs"]
             session.require(_is_map_of(_are_records, logs), '"msgs" must map keys to arrays of [offset, msg]')
             if polled := {key: logs[key] for key in keys if logs and logs.get(key)}:
                 break
+        for key, records in polled.items():
+            if key in halved_at and records[-1][0] >= halved_at[key]:
+                new = sum(offset >= offsets[key] for offset, _ in records)
+                polled[key] = records[: len(records) - new // 2]
         call.result = polled
     ends = {key: max(offset for offset, _ in records) for key, records in polled.items()}
     advanced = {key: end for key, end in ends.items() if end >= offsets[key]}
