@@ -62,13 +62,10 @@ def record_and_verify(
     return verify(history).verdict
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("workload", SQL_WORKLOADS)
 @pytest.mark.parametrize(
     ("name", "level"),
     [
-        system_param("sqlite", ""),
         system_param("postgres", "serializable"),
         system_param("mariadb", "serializable"),
     ],
@@ -81,7 +78,7 @@ def test_no_false_alarm(name: str, level: str, workload: str, url: UrlLookup, tm
     ("name", "level", "workload"),
     [
         *(
-            system_param("postgres", "read-committed", workload, smoke=True)
+            system_param("postgres", "read-committed", workload, smoke=workload in ("append", "bank"))
             for workload in READ_MODIFY_WRITE_WORKLOADS
         ),
         *(

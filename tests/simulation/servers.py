@@ -6,6 +6,7 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import closing
+from copy import deepcopy
 from functools import partial
 from heapq import heappop, heappush
 from itertools import count
@@ -22,6 +23,7 @@ from dscheck.simulation.rpc import Body
 from dscheck.simulation.services import Services
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import find_workload
+from simulation.fake_machines import Echo, Json
 
 NODES = ("n0", "n1")
 Handler = Callable[[str, Body], Body | None]
@@ -34,9 +36,14 @@ class Server:
     def __init__(self, workload: str) -> None:
         self.is_counter = "counter" in workload
         self.added: list[int] = []
-        self.ids, self.services = count(), Services(0)
+        self.last_id, self.services = 0, Services(0)
         self.values: dict[Any, Any] = {}
         self.logs = defaultdict[str, list[list[int]]](list)
+        self.ends = defaultdict[str, int](lambda: 5)
+        """The next offset of each log."""
+
+    def copy(self) -> Server:
+        return deepcopy(self)
 
     def __call__(self, node: str, body: Body) -> Body:
         fields: Body = {}
@@ -44,7 +51,10 @@ class Server:
             case {"type": "echo", "echo": text}:
                 fields = {"echo": text}
             case {"type": "generate"}:
-                fields = {"id": next(self.ids)}
+                self.last_id += 1
+                fields = {"id": self.last_id}
+            case {"type": "topology"}:
+                pass
             case {"message": int(value)} | {"element": int(value)} | {"delta": int(value)}:
                 self.added.append(value)
             case {"key": int()}:
@@ -54,7 +64,8 @@ class Server:
             case {"txn": operations}:
                 fields = {"txn": [self.apply(*operation) for operation in operations]}
             case {"type": "send", "key": str(key), "msg": int(value)}:
-                fields = {"offset": 5 + 2 * len(self.logs[key])}  # offsets may be sparse
+                fields = {"offset": self.ends[key]}
+                self.ends[key] += 1 + len(self.logs[key]) % 2  # offsets may be sparse
                 self.logs[key].append([fields["offset"], value])
             case {"type": "poll", "offsets": offsets}:
                 fields = {"msgs": {key: self.poll(key, start) for key, start in offsets.items()}}
@@ -74,6 +85,32 @@ class Server:
             return [function, key, self.values.get(key)]
         self.values[key] = value if function == "w" else [*self.values.get(key, ()), value]
         return [function, key, value]
+
+
+def create_program(handle: Callable[[str, Body], Any]) -> type[Echo]:
+    """Return a node that replies what `handle` returns. If that is a function, the node calls it later."""
+
+    class Node(Echo):
+        def handle(self, message: Json) -> None:
+            body = message["body"]
+            if body["type"] == "init":
+                self.deferred: dict[int, tuple[Json, Callable[[], Body]]] = {}
+                return super().handle(message)
+            if body["type"] == "resume":
+                message, finish = self.deferred.pop(body["number"])
+                reply = finish()
+            else:
+                reply = handle(self.name, body)
+            if callable(reply):
+                number = max(self.deferred, default=0) + 1
+                self.deferred[number] = message, reply
+                self.send(self.name, "resume", number=number)
+            elif reply:
+                fields = reply | {"in_reply_to": message["body"]["msg_id"]}
+                self.send(message["src"], fields.pop("type"), **fields)
+            return None
+
+    return Node
 
 
 class Exchange:

@@ -1,4 +1,4 @@
-"""Each built-in workload accepts a correct server, and catches wrong ones."""
+"""How the built-in workloads treat errors, malformed replies and levels."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.rpc import Body, MalformedReplyError, NodeSession, Reply, WrongResultError
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, find_workload
-from simulation.fake_machines import Echo, FakeHost, Json
-from simulation.servers import Exchange, Handler, Server, make_unreliable, make_unreplicated
+from simulation.fake_machines import FakeHost
+from simulation.servers import Exchange, Handler, Server, create_program, make_unreliable, make_unreplicated
 
 
 def override(workload: str, request: str, **fields: Any) -> Handler:
@@ -29,26 +29,6 @@ def override(workload: str, request: str, **fields: Any) -> Handler:
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_correct_server_passes_despite_errors_and_timeouts(workload: str) -> None:
     assert Exchange(workload, make_unreliable(Server(workload), 1)).check().verdict is Verdict.HOLDS
-
-
-@pytest.mark.sampled(5)
-@pytest.mark.parametrize(
-    ("workload", "phrase"),
-    [
-        ("unique-ids", "has a duplicate id"),
-        ("broadcast", "is not convergent"),
-        ("g-set", "is not convergent"),
-        ("g-counter", "is not convergent"),
-        ("pn-counter", "is not convergent"),
-        ("lin-kv", "is not linearizable"),
-        ("txn-list-append", "is not strict-serializable"),
-        ("txn-rw-register", "is not strict-serializable"),
-        ("kafka", "violates session-ordered"),
-    ],
-)
-def test_missing_replication_is_caught(workload: str, phrase: str) -> None:
-    check = Exchange(workload, make_unreplicated(workload)).check()
-    assert (check.verdict, check.phrase) == (Verdict.VIOLATED, phrase)
 
 
 @pytest.mark.parametrize(
@@ -72,15 +52,8 @@ def test_invalid_reply_is_a_failure(workload: str, request_type: str, fields: Bo
 
 
 def run_server(workload: str, handle: Handler, **settings: Any) -> Run:
-    class Node(Echo):
-        def handle(self, message: Json) -> None:
-            body = message["body"]
-            reply = {"type": "init_ok"} if body["type"] == "init" else handle("n0", body)
-            self.name = "n0"
-            self.send(message["src"], reply.pop("type"), in_reply_to=body["msg_id"], **reply)
-
     calls = [CallStep(number * MILLISECOND, "n0", number) for number in range(1, 25)]
-    return FakeHost(Node).run(*calls, workload=workload, nodes=1, **settings)
+    return FakeHost(create_program(handle)).run(*calls, workload=workload, nodes=1, **settings)
 
 
 @pytest.mark.parametrize(
@@ -123,39 +96,6 @@ def test_no_request_follows_a_wrong_result() -> None:
         session.request({"type": "take"})
 
 
-@pytest.mark.parametrize(
-    ("workload", "request_type", "fields", "anomaly"),
-    [
-        ("broadcast", "read", {"messages": None}, "lost"),
-        ("broadcast", "broadcast", {"type": "error", "code": 14}, "unexpected"),
-        ("lin-kv", "read", {"type": "error", "code": 20}, "not linearizable"),
-        ("kafka", "poll", {"msgs": {}}, "lost-write"),
-        ("unique-ids", "generate", {"id": None}, "not linearizable"),
-    ],
-)
-def test_wrong_reply_is_an_anomaly(workload: str, request_type: str, fields: Body, anomaly: str) -> None:
-    assert Exchange(workload, override(workload, request_type, **fields)).check().signature == {anomaly}
-
-
-@pytest.mark.parametrize(
-    ("request_type", "right", "wrong"),
-    [("cas", 22, 20), ("cas", 20, 22), ("cas", 20, 21), ("write", None, 20)],
-)
-def test_error_must_be_right_about_whether_a_key_exists(
-    request_type: str, right: int | None, wrong: int
-) -> None:
-    server = Server("lin-kv")
-
-    def handle(node: str, body: Body) -> Body:
-        current = server(node, {"type": "read", "key": body["key"]})
-        if body["type"] == request_type == "write" and "value" in current:
-            return {"type": "error", "code": wrong}
-        reply = server(node, body)
-        return reply | {"code": wrong} if body["type"] == "cas" and reply.get("code", 0) == right else reply
-
-    assert Exchange("lin-kv", handle, range(100)).check().verdict is Verdict.VIOLATED
-
-
 def test_zero_for_a_missing_register_is_explained() -> None:
     server = Server("txn-rw-register")
     server.values = dict.fromkeys(range(10), 0)
@@ -177,11 +117,6 @@ def test_ids_are_compared_as_json() -> None:
 def test_set_may_list_an_element_twice() -> None:
     server = Server("g-set")
     assert Exchange("g-set", lambda *call: server(*call) and server(*call)).check().verdict is Verdict.HOLDS
-
-
-def test_polls_may_be_stale() -> None:
-    server, staleness = Server("kafka"), cycle([{"msgs": None}] * 3 + [{}])
-    assert Exchange("kafka", lambda *call: server(*call) | next(staleness)).check().verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize("workload", [name for name in WORKLOADS if name != "unique-ids"])

@@ -1,4 +1,4 @@
-"""A small S3 server with one unversioned bucket, and twins of it whose conditional writes race."""
+"""A small S3 server with one unversioned bucket."""
 
 from __future__ import annotations
 
@@ -8,10 +8,8 @@ from dataclasses import dataclass, field
 from email.message import Message
 from hashlib import md5
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from threading import Condition, Thread
+from threading import Lock, Thread
 from urllib.parse import parse_qsl, unquote, urlsplit
-
-from recording.conftest import TIMEOUT_SECONDS
 
 
 @dataclass
@@ -48,7 +46,7 @@ class Store:
     def __init__(self) -> None:
         self.objects: dict[str, bytes] = {}
         self.requests: list[Request] = []
-        self.lock = Condition()
+        self.lock = Lock()
         self.intercept: Callable[[Request], Reply | None] = lambda _: None
         """May change a request, or reply to it in place of the store."""
 
@@ -93,33 +91,6 @@ class Store:
         if token:
             parts.append(f"<NextContinuationToken>{token}</NextContinuationToken>")
         return Reply(200, f"<ListBucketResult>{''.join(parts)}</ListBucketResult>".encode())
-
-
-class RacingStore(Store):
-    """Holds a PUT with `header` between its check and its write, until a rival has passed the same check.
-
-    Only the atomic twin then checks again. A PUT for another key takes the place of the one that is held, so
-    the other clients always go on.
-    """
-
-    def __init__(self, header: str, *, is_atomic: bool) -> None:
-        super().__init__()
-        self._header, self._is_atomic = header, is_atomic
-        self._held: Request | None = None
-        self.has_raced = False
-
-    def write(self, request: Request) -> Reply:
-        if self._header not in request.headers or self.has_raced:
-            return super().write(request)
-        held, self._held = self._held, request
-        self.has_raced = held is not None and self._are_rivals(held, request)
-        self.lock.notify_all()
-        assert self.lock.wait_for(lambda: self.has_raced or self._held is not request, TIMEOUT_SECONDS)
-        refusal = self.check(request) if self._is_atomic else None
-        return refusal or super().write(request)
-
-    def _are_rivals(self, first: Request, second: Request) -> bool:
-        return first.key == second.key and first.headers[self._header] == second.headers[self._header]
 
 
 @contextmanager

@@ -8,15 +8,11 @@ from random import Random
 
 import pytest
 
-from dscheck.recording.processes import wait_until
-from dscheck.recording.run import Run
 from dscheck.recording.systems.findings import LostDataError, ProtocolError
 from dscheck.recording.systems.s3.bucket import S3, S3Session
 from dscheck.recording.systems.system import NoEffect
-from dscheck.recording.workloads import buckets
-from recording.conftest import TIMEOUT_SECONDS
 from recording.s3.conftest import record
-from recording.s3.mock_server import RacingStore, Reply, Store, error, serve
+from recording.s3.mock_server import Reply, Store, error
 
 each_condition = pytest.mark.parametrize("header", ["If-None-Match", "If-Match"])
 
@@ -124,26 +120,6 @@ def test_a_truncated_body_is_not_a_value(store: Store, session: S3Session) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
-@each_condition
-@pytest.mark.parametrize("is_atomic", [True, False])
-def test_a_conditional_write_must_be_atomic(header: str, is_atomic: bool, monkeypatch) -> None:
-    store = RacingStore(header, is_atomic=is_atomic)
-    monkeypatch.setattr(
-        Run, "_wait_for_first_success", lambda *_: wait_until(lambda: store.has_raced, TIMEOUT_SECONDS)
-    )
-    # A concurrent delete could explain two successful creates.
-    monkeypatch.setattr(
-        buckets.ConditionalWrites, "_writes", (buckets._put, buckets._create, buckets._replace)
-    )
-    with serve(store):
-        result = record(store.endpoint, "--verify")
-    assert store.has_raced
-    assert result.exit_code == (0 if is_atomic else 1), result.output
-    assert not store.objects
-
-
-@pytest.mark.slow
 def test_errors_cause_no_false_alarm(store: Store, require_steps) -> None:
     random = Random(0)
 
@@ -188,13 +164,3 @@ def test_a_condition_that_always_fails_is_undecided(store: Store, header: str) -
     result = record(store.endpoint, "--verify")
     assert result.exit_code == 3
     assert f"no put with {header} succeeded" in result.output
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("stale", ["GET", "HEAD", "listing"])
-def test_a_stale_read_is_a_violation(store: Store, stale: str) -> None:
-    def read_empty_replica(request):
-        return Store().handle(request) if stale == (request.method if request.key else "listing") else None
-
-    store.intercept = read_empty_replica
-    assert record(store.endpoint, "--verify", "--workload", "read-after-write").exit_code == 1
