@@ -14,6 +14,9 @@ from dscheck.consistency.deliveries.records import LogRecord, get_offset
 
 def find_inconsistent_offsets(log: IndexedLog) -> Iterator[Occurrence]:
     """Find offsets that hold two different values, or that two sends returned."""
+    claimed = {(send.key, send.offset) for send in log.acknowledged}
+    if len(claimed) == len(log.acknowledged) and not log.messages_with_unclaimed_copies:
+        return  # each poll agrees with the only send of its offset
     by_offset = dict[tuple[str, int], LogRecord]()
     for number, record in enumerate((*log.acknowledged, *log.polled)):
         if record.offset is None:

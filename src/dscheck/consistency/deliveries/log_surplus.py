@@ -58,6 +58,8 @@ def _report_aborted(log: IndexedLog, poll: LogRecord, failed: LogRecord) -> Occu
 
 def _find_duplicate(log: IndexedLog, message: Message) -> Occurrence | None:
     """Report a message that has more copies than sends."""
+    if len(message.sends) == 1 and not message.has_unclaimed_copy():
+        return None
     copies = dict[int, LogRecord]()
     for record in (*message.sends, *message.polls):
         if record.offset is not None:
