@@ -100,3 +100,27 @@ def test_advice_for_a_mapping_names_no_option_of_tables(tmp_path):
     log.write_text("op\ncontains\n")
     code.write_text("from dscheck import Op\ndef read(record):\n    return Op(record['op'], 1, process=0)\n")
     assert "use result=... in the mapping" in dscheck("verify", log, "--mapping", code).output
+
+
+@pytest.mark.parametrize("options", [[], ["--columns", "invoked=time"]])
+def test_the_advice_for_a_table_with_one_time_finds_a_stale_read(tmp_path, options):
+    log, day = tmp_path / "calls.csv", "2026-03-02T09:00"
+    log.write_text(f"time,client,op,value\n{day}:01,a,write,1\n{day}:02,a,write,2\n{day}:03,b,read,1\n")
+    output = dscheck("verify", log, *options).output
+    advice = ADVICE.search(output, output.index("that one time"))[0]
+    assert "is not linearizable" in dscheck("verify", log, *shlex.split(advice)).output
+
+
+@pytest.mark.parametrize("line", ["client=a op={} value=1", '{{"client": "a", "op": "{}", "value": 1}}'])
+@pytest.mark.parametrize("prefix", ["09:00:01 INFO", "INFO"])
+def test_a_time_that_precedes_the_fields_leads_to_a_mapping(tmp_path, line, prefix):
+    log = tmp_path / "calls.log"
+    log.write_text("".join(f"{prefix} {line.format(function)}\n" for function in ("write", "read")))
+    assert ("in a mapping: see --draft-mapping" in dscheck("verify", log).output) is (prefix != "INFO")
+
+
+def test_a_table_of_produced_and_consumed_records_leads_to_a_mapping(tmp_path):
+    log = tmp_path / "calls.csv"
+    log.write_text(table("client,op,offset,value", "p,produce,0,a", "c,consume,0,a"))
+    output = dscheck("verify", log, "--model", "log").output
+    assert '--mapping FILE that returns Op("send", value, offset' in output

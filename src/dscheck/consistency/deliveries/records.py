@@ -32,6 +32,10 @@ from dscheck.specifications.specification import format_literal
 
 STEPS: Final = ("send", "poll")
 _RESHAPE_FIX: Final = "if the log has another shape, convert it in a mapping: see {draft_mapping=FILE}"
+_SINGLE_RECORD_FIX: Final = (
+    'if each row is one record, write a function for {mapping=FILE} that returns Op("send", value, offset, '
+    'key=partition, ...) or Op("poll", result=[(offset, value)], key=partition, ...), with integer offsets'
+)
 
 
 class LogRecord(NamedTuple):
@@ -141,13 +145,13 @@ class _Parser:
         self, row: int, function: str, is_ok: bool, key: int, argument: int, result: int
     ) -> None:
         self._row, self._position = row, 0
-        steps = self.list_steps(argument)
+        steps = self.list_steps(argument) if COMPOUND <= argument < ATOM else None
         if function == "txn" and steps is None and argument != NIL:
             raise _MalformedStepError(
                 "a transaction on a log has a step other than send and poll",
                 fix='the valid steps are ["send", key, value] and ["poll"]',
             )
-        if steps := (is_ok and self.list_steps(result)) or steps:
+        if steps := (is_ok and COMPOUND <= result < ATOM and self.list_steps(result)) or steps:
             for step in steps:
                 self._add_step(step, is_ok, key)
         elif function == "send":
@@ -199,7 +203,8 @@ class _Parser:
 
     def _refuse_poll(self, result: int) -> _MalformedStepError:
         expected = "poll must return a list of [offset, value], or a map of such lists by partition"
-        return _MalformedStepError(f"{expected}, not {format_literal(self._values.value(result))}")
+        fix = _RESHAPE_FIX if COMPOUND <= result < ATOM else _SINGLE_RECORD_FIX
+        return _MalformedStepError(f"{expected}, not {format_literal(self._values.value(result))}", fix)
 
     def _parse_record(self, code: int) -> tuple[int | None, int] | None:
         """Return the offset, which may be None, and the value's code; None unless it is [offset, value]."""
@@ -228,8 +233,9 @@ class _Parser:
 
     def _list_items(self, code: int, kind: int = LIST) -> Sequence[int] | None:
         """Return the codes of the items of a compound value; None unless it is one of this kind."""
-        if COMPOUND <= code < ATOM and self._values.kinds[code - COMPOUND] == kind:
-            return self._values.item_codes(code)
+        values, index = self._values, code - COMPOUND
+        if COMPOUND <= code < ATOM and values.kinds[index] == kind:
+            return values.items[values.offsets[index] : values.offsets[index + 1]]
         return None
 
 

@@ -83,6 +83,8 @@ def convert_logfmt(
         if (names := tuple(fields)) not in is_operation:
             present = {role: name for role, name in user_roles.items() if name in names}
             is_operation[names] = is_history(names, present)
+            if is_operation[names]:
+                report.note_prefix(_FIRST_PAIR.split(text, maxsplit=1)[0])
         if is_operation[names]:
             return json.dumps(fields).encode()
         # A line that resembles the sampled operations may be a damaged one, and is recorded as an error.

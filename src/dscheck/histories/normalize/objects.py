@@ -180,4 +180,5 @@ class ObjectExtractor:
             refuse_line(line.decode(errors="replace"), number, self._report)
         if _PREFIX_GUESS not in self._report.guesses:
             self._report.guesses.append(_PREFIX_GUESS)
+            self._report.note_prefix(prefix.decode(errors="replace"))
         return line[end:]

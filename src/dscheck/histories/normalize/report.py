@@ -7,6 +7,7 @@ printed result that says what was checked and left out.
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -40,7 +41,12 @@ class Report:
     """Other omissions, such as unused sheets."""
     documents: list[dict[str, Any]] = field(default_factory=list)
     """For each JSON document with a list of operations inside, the fields beside that list."""
+    has_time_in_prefix: bool = False
+    """Whether the ignored text before the first record has a time of day."""
     error: HistoryError | None = None
+
+    def note_prefix(self, prefix: str) -> None:
+        self.has_time_in_prefix |= bool(re.search(r"\d\d:\d\d:\d\d", prefix))
 
     def refuse(self, problem: str, *, line: int | None = None, fix: str | None = None) -> None:
         """Record an error, unless there is an earlier one."""

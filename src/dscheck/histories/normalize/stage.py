@@ -21,11 +21,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from enum import Enum, auto
 from itertools import islice
 from pathlib import Path
 from typing import Final
 
+from dscheck.common.option_names import format_option
 from dscheck.histories.accounting import with_account
 from dscheck.histories.errors import HistoryError, WrongOption
 from dscheck.histories.formats.academic import awdit, limo, plume, polylin
@@ -117,6 +119,13 @@ class Stage:
         self._check(paths)
         reports = [self._complete[path] for path in paths if path in self._complete]
         guesses = [guess for report in reports for guess in report.guesses]
+        if not history.ordered_in_time and any(report.has_time_in_prefix for report in reports):
+            warning = (
+                "the time at the start of each line is not read; to check real-time order, read it in a "
+                f"mapping: see {format_option('draft_mapping', 'FILE')}"
+            )
+            warnings = [*history.hints.get("warnings", ()), warning]
+            history = replace(history, hints={**history.hints, "warnings": warnings})
         return with_account(history, guesses=guesses, left_out=list_omissions(*reports))
 
     def _check(self, paths: Sequence[Path]) -> None:

@@ -28,8 +28,12 @@ def advise_table(history: History, interval: Sequence[str], header: str, correla
     if correlation.role == "invoked" and interval:
         use = f"use {format_option('columns', f'invoked={interval[0]},returned={interval[1]}')}"
     elif correlation.role == "invoked":
+        both = "name it for both invoked and returned"
+        if isinstance(correlation.example, str):  # a date, whereas a number may be a duration
+            both = f"use {format_option('columns', f'invoked={header},returned={header}')}"
         use = (
-            f"give {format_option('columns')} the columns of two of the roles invoked, returned and duration"
+            f"give {format_option('columns')} the columns of two of the roles invoked, returned and "
+            f"duration; if each call took effect at that one time, {both}"
         )
     elif correlation.statuses:
         # The column may be the outcome, and `statuses` has the meanings of its cells, as in `n=fail,y=ok`.

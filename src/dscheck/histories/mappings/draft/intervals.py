@@ -80,9 +80,12 @@ def guess_times(guesses: Guesses) -> None:
     best = max(ranked, key=itemgetter(0))[1] if ranked else None
     if best is None:
         # A log without any time is checked in the order of its records, so that question need not block.
-        reason = (
-            f"Only {clocks[0].field.name} seems to be a time" if clocks else "No field seems to be a time"
-        )
+        reason = "No field seems to be a time"
+        if clocks:
+            reason = (
+                f"Only {clocks[0].field.name} seems to be a time. If each call took effect at that time, "
+                "give it to Op as both invoked= and returned="
+            )
         guesses.add_question(f"When did each operation begin and end? {reason}.", is_evident=not clocks)
     else:
         guesses.roles |= {role: series.field for role, series in best.series.items()}

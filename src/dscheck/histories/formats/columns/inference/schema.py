@@ -271,10 +271,14 @@ def _iter_time_questions(table: Table) -> Iterator[HistoryError]:
         absent = "returned" if present == "invoked" else "invoked"
         problem = f"the column {header!r} has the role {present}, but no column has the role {absent}"
         fix = f"the columns are {table.roles.list_headers()}; use {{columns={absent}=...}}"
-        fix += " or {columns=duration=...}"
-        yield HistoryError(
-            problem, fix="give two of invoked, returned and duration" if table.is_from_mapping else fix
-        )
+        fix += " or {columns=duration=...}; if each call took effect at that one time, use "
+        fix += f"{{columns=invoked={header},returned={header}}}"
+        if table.is_from_mapping:
+            fix = (
+                "give two of invoked, returned and duration; if each call took effect at that one time, give "
+                "it as both invoked and returned"
+            )
+        yield HistoryError(problem, fix=fix)
     yield from table.clock.iter_unit_questions()
 
 
