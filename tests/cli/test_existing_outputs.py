@@ -226,7 +226,9 @@ def test_force_does_not_replace_an_input(command: str) -> None:
     assert Path("client1.jsonl").read_text("utf-8") == WRITE
 
 
-@pytest.mark.parametrize("command", ["verify client1.jsonl --json", "convert --to csv client1.jsonl"])
+@pytest.mark.parametrize(
+    "command", ["verify client1.jsonl --allow-vacuous --json", "convert --to csv client1.jsonl"]
+)
 def test_an_empty_file_is_replaced(command: str) -> None:
     Path("empty").touch()
     assert run(f"{command} empty").exit_code == 0

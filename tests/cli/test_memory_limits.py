@@ -122,5 +122,5 @@ def test_verify_has_a_default_memory_limit(history, monkeypatch):
     [level_result] = verify(build_hard_history(40), model=Slow()).level_results
     assert "memory limit was reached" in level_result.covered
     monkeypatch.setattr("dscheck.consistency.verify._SMALL_HISTORY_OPERATIONS", 0)
-    assert verify(history).verdict is Verdict.UNDECIDED
-    assert verify(history, memory=1 << 50).verdict is Verdict.HOLDS
+    assert verify(history, allow_vacuous=True).verdict is Verdict.UNDECIDED
+    assert verify(history, memory=1 << 50, allow_vacuous=True).verdict is Verdict.HOLDS

@@ -274,11 +274,15 @@ def test_verify_needs_unused_input_to_be_ignored():
 
 @pytest.mark.parametrize("options", [[], ["--disk", "parts"]])
 def test_verify_is_undecided_after_a_warning(options):
-    Path("writes.edn").write_text("".join(JEPSEN.splitlines(keepends=True)[:3]))
-    lenient = dscheck("verify", "writes.edn", *options)
-    strict = dscheck("verify", "writes.edn", "--strict", *options)
+    rows = ({"f": "write", "argument": 1, "result": 7}, {"f": "read", "result": 1})
+    calls = (
+        row | {"process": 0, "call": 2 * index, "return": 2 * index + 1} for index, row in enumerate(rows)
+    )
+    Path("run.jsonl").write_text("".join(f"{json.dumps(call)}\n" for call in calls))
+    lenient = dscheck("verify", "run.jsonl", *options)
+    strict = dscheck("verify", "run.jsonl", "--strict", *options)
     assert (lenient.exit_code, strict.exit_code) == (0, 3)
-    assert "a strict check allows no warning: no operation returned" in strict.output
+    assert "a strict check allows no warning: " in strict.output
 
 
 def test_a_violation_in_a_history_has_no_strict_doubts():

@@ -92,7 +92,9 @@ def test_a_repeated_payment_must_return_the_same_receipt() -> None:
     assert verify(build_sequential([first, other, first, ("read", None, 130)]))
     assert verify(build_sequential([first, other, (*first[:2], "ch_3")])).verdict is Verdict.VIOLATED
     words = [(*first[:2], "paid"), (*other[:2], "paid"), (*first[:2], "already paid")]
-    assert verify(build_sequential(words)), "a result shared by two payments is not a receipt"
+    assert verify(build_sequential([*words, ("read", None, 130)])), (
+        "a result shared by two payments is not a receipt"
+    )
     assert not verify(build_sequential([*words, ("read", None, 230)]))
     refused = [(function, (order, amount + 1), False) for function, (order, amount), _ in (first, other)]
     assert (
@@ -170,9 +172,9 @@ def test_warns_of_unchecked_results(function: str, argument: Any, result: Any, m
         ([1, 2, 2, 9], Verdict.UNDECIDED, "not checked"),
         ([17, 18, 18], Verdict.UNDECIDED, "not checked"),
         ([0, 1, 2], Verdict.HOLDS, "counter's previous value"),
-        ([1, 1, 1], Verdict.HOLDS, "not checked"),  # rows that were changed
-        ([17, 19, 24], Verdict.HOLDS, "not checked"),  # revisions of a store
-        (["+OK", None, 3], Verdict.HOLDS, "not checked"),
+        ([1, 1, 1], Verdict.UNDECIDED, "not checked"),  # rows that were changed
+        ([17, 19, 24], Verdict.UNDECIDED, "not checked"),  # revisions of a store
+        (["+OK", None, 3], Verdict.UNDECIDED, "not checked"),
     ],
 )
 def test_interprets_the_results_of_increments(results: list[Any], expected: Verdict, warning: str) -> None:
@@ -201,13 +203,16 @@ def test_a_correct_counter_holds_under_every_result_convention(answer: str) -> N
                 builder.respond(rows[row], calls[row][2])
             else:
                 rows[row] = builder.invoke(row, *calls[row][:2])
-        assert verify(builder.build(), model="counter", allow_vacuous=answer == "revision")
+        result = verify(builder.build(), model="counter", allow_vacuous=True)
+        assert result
+        assert answer == "revision" or all(doubt.is_vacuity for doubt in result.account.doubts)
 
 
 def test_store_wide_revisions_are_not_counter_values() -> None:
     builder = Builder()
     for number in range(1, 9):
         builder.respond(builder.invoke(0, "add", 1, key=number % 4), number + 1)
+    builder.respond(builder.invoke(0, "read", key=0), 2)
     result = verify(builder.build())
     assert result.verdict is Verdict.HOLDS
     assert "not checked" in result.warnings[0]

@@ -78,7 +78,8 @@ def test_other_histories_hold_without_a_warning(steps: list[Step], check: Any) -
 
 
 def test_writes_alone_and_ids_need_no_order() -> None:
-    assert verify(build([("a", "write", 1, 5, 5), ("b", "write", 2, 5, 5)]))
+    writes = verify(build([("a", "write", 1, 5, 5), ("b", "write", 2, 5, 5)]))
+    assert [doubt.is_vacuity for doubt in writes.account.doubts] == [True]
     assert verify([(client, "generate", None, client, 5, 5) for client in (1, 2)])
 
 

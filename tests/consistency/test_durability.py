@@ -13,6 +13,7 @@ from dscheck import Verdict, read, verify
 from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.request import Request
+from sampling import scale_count
 
 KILL, WAIT = "kill", "wait"
 """Steps of a story besides its calls: a fault, and a pause of two seconds."""
@@ -245,3 +246,47 @@ def test_a_loss_is_found_exactly_if_no_linearization_exists(datatype: str, tmp_p
         assert is_lost == (is_violated and (datatype == "register" or value < acknowledged)), story
         outcomes.add(is_lost)
     assert outcomes == {True, False}
+
+
+def draw_story(random: Random, datatype: str) -> tuple[list[Any], bool]:
+    """Return writes of few values, a crash that may undo some, and whether the final read shows that."""
+    is_growing = datatype in ("append-list", "list-append", "kv appends")
+    states: list[Any] = ["" if datatype == "kv appends" else [] if is_growing else None]
+    story: list[Any] = []
+
+    def access(function: str, value: Any) -> dict[str, Any]:
+        if datatype in ("multi-register", "list-append"):
+            return txn([{"read": "r", "write": "w"}.get(function, function), "x", value])
+        names = {"read": "get", "write": "put"} if "kv" in datatype else {}
+        argument, result = (None, value) if function == "read" else (value, None)
+        return call(names.get(function, function), argument, result, key="x")
+
+    for _ in range(random.randint(1, 5)):
+        value = random.choice("ab")
+        story.append(access("append" if is_growing else "write", value))
+        states.append(states[-1] + (value if datatype == "kv appends" else [value]) if is_growing else value)
+        if random.random() < 0.4:
+            story.append(access("read", states[-1]))
+    kept = random.choice(states[-3:])
+    return [*story, KILL, access("read", kept) | {"final": True}], kept != states[-1]
+
+
+@pytest.mark.parametrize(
+    "datatype",
+    ["register", "kv", "kv appends", "versioned-kv", "multi-register", "append-list", "list-append"],
+)
+def test_a_lost_write_is_found_although_its_value_was_written_before(datatype: str, tmp_path: Path) -> None:
+    random = Random(datatype)
+    for _ in range(scale_count(200)):
+        story, is_lost = draw_story(random, datatype)
+        found = check(write_story(tmp_path, datatype.split()[0], story), "sequentially-consistent")
+        assert (found.violation is not None, found.doubts, found.left_out) == (is_lost, (), ()), story
+
+
+def test_a_key_that_cannot_be_checked_is_a_doubt_and_hides_no_other(tmp_path: Path) -> None:
+    mixed = [call("put", "a", key="x"), call("append", "b", key="x"), KILL, final("a", "get", key="x")]
+    path = write_story(tmp_path, "kv", mixed)
+    assert "the check for lost writes" in verify(path, consistency=["sequentially-consistent"]).sentence()
+    assert check(path, "linearizable") == Durability()
+    path = write_story(tmp_path, "kv", [call("put", 1, key="y"), *mixed, final("", "get", key="y")])
+    assert check(path, "sequentially-consistent").violation

@@ -56,7 +56,7 @@ def test_levels_that_were_not_requested_take_one_line() -> None:
     assert str(verify(build_sequential(*STALE_READ))).split("\n")[-3:] == [
         "",
         "  linearizable  violated  3 operations",
-        "  other levels: 7 hold, 2 not tested, 1 undecided (see level_results)",
+        "  other levels: 9 not tested, 1 undecided (see level_results)",
     ]
 
 

@@ -11,6 +11,7 @@ from command import dscheck
 from dscheck import Builder, Specification, Verdict, read, verify
 from dscheck.common.account import Account, Doubt
 from dscheck.histories.writing import write
+from dscheck.specifications import writer
 from dscheck.specifications.specification import REFUSED
 
 
@@ -101,10 +102,40 @@ def test_a_failed_transaction_without_writes_is_no_rollback(tmp_path):
 
 
 @pytest.mark.parametrize("operations", [[], [op("write", 1), op("write", 2)]], ids=["empty", "write-only"])
-def test_a_history_without_failures_holds_with_a_warning(operations, tmp_path):
-    result = verify(save_history(tmp_path, operations) if operations else Builder().build(), model="register")
-    assert result.verdict is Verdict.HOLDS
-    assert "could violate the specification" in result.warnings[0]
+def test_a_history_without_results_passes_only_on_request(operations, tmp_path):
+    history = save_history(tmp_path, operations) if operations else Builder().build()
+    assert verify(history, model="register").verdict is Verdict.UNDECIDED
+    accepted = verify(history, model="register", allow_vacuous=True)
+    assert accepted.verdict is Verdict.HOLDS
+    assert "is linearizable, but nothing was tested: no operation returned" in accepted.sentence()
+
+
+def test_a_level_that_was_not_tested_leaves_the_others_as_they_are():
+    history, levels = (
+        [("a", "write", 1, None), ("a", "read", None, 1)],
+        ["read-your-writes", "monotonic-reads"],
+    )
+    result = verify(history, consistency=levels)
+    assert result.sentence().endswith("monotonic-reads was not tested, as no client read a written key twice")
+    assert (result.verdict, result.strongest_satisfied) == (Verdict.UNDECIDED, ("read-your-writes",))
+    assert replace(result, requested_levels=("read-your-writes",)).verdict is Verdict.HOLDS
+    assert (
+        ", but monotonic-reads was not" in verify(history, consistency=levels, allow_vacuous=True).sentence()
+    )
+
+
+@pytest.mark.parametrize(("limit", "verdict"), [(2, Verdict.HOLDS), (100, Verdict.UNDECIDED)])
+def test_calls_without_results_test_a_type_that_can_refuse_them(limit, verdict):
+    class Quota(Specification):
+        name, declarations = "quota", (writer("spend"),)
+
+        def initial(self):
+            return limit
+
+        def step(self, state, call):
+            return state - call.argument if state >= call.argument else REFUSED
+
+    assert verify([("a", "spend", 1, "OK"), ("b", "spend", 1, "OK")], model=Quota()).verdict is verdict
 
 
 class Seat(Specification):

@@ -197,7 +197,7 @@ def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     )
     assert verify(result.history, allow_vacuous=True)
     assert verify(result.history, consistency=["at-most-once", "in-order"])
-    assert verify(build_sequential(*SENT))
+    assert verify(build_sequential(*SENT)).verdict is Verdict.UNDECIDED
     assert "sent b to offset 1" in verify(result.history, consistency=["at-most-once"]).warnings[0]
     assert "no message was received" in verify(build_sequential(*SENT)).warnings[0]
 
@@ -242,7 +242,7 @@ def test_a_log_transaction_needs_no_function_field(tmp_path: Path) -> None:
     for text in (f'{step}"type":"invoke"}}\n{{"type":"ok","process":1}}', f'{step}"call":1,"return":2}}'):
         path.write_text(text)
         assert read(path).functions == ("txn",)
-    result = verify(path)
+    result = verify(path, allow_vacuous=True)
     assert (result.datatype, result.verdict) == ("log", Verdict.HOLDS)
 
 

@@ -88,3 +88,20 @@ def test_delivery_levels_do_not_apply_to_registers() -> None:
     builder.respond(builder.invoke(0, "write", 1))
     with pytest.raises(DscheckError, match="exactly-once applies only to queue"):
         verify(builder.build(), consistency=["exactly-once"])
+
+
+def test_at_least_once_holds_only_if_every_acknowledged_element_was_delivered() -> None:
+    random, verdicts = Random(2), set()
+    for _ in range(scale_count(400)):
+        waiting, operations = [], []
+        for element in range(random.randint(2, 7)):
+            if random.random() < 0.4:
+                waiting.append(element)
+                operations.append(("enqueue", element))
+            else:
+                operations.append(("dequeue", waiting.pop(0) if waiting else None))
+        verdict = verify(build_sequential(*operations), model="queue", consistency=["at-least-once"]).verdict
+        was_used = any(function == "enqueue" for function, _ in operations)
+        assert verdict is (Verdict.HOLDS if was_used and not waiting else Verdict.UNDECIDED), operations
+        verdicts.add(verdict)
+    assert len(verdicts) == 2

@@ -103,7 +103,9 @@ def test_empty_role_declares_that_no_column_has_it(save_file):
 def test_column_that_may_change_the_verdict_is_refused_until_named(text, message, columns, save_file):
     with pytest.raises(HistoryError, match=message):
         read(save_file(text))
-    assert get_verdict(save_file(text), columns=columns) == "holds"
+    result = verify(save_file(text), columns=columns, allow_vacuous=True)
+    assert result
+    assert all(doubt.is_vacuity for doubt in result.account.doubts)
 
 
 @pytest.mark.parametrize(
@@ -185,6 +187,7 @@ def test_jepsen_pairs_are_recognised_without_reads(calls, save_file):
 def test_skipped_log_lines_are_counted_and_unparsed_operations_make_it_undecided(save_file):
     text = "INFO jepsen.core: starting\n  at a.b\nINFO jepsen.util: :nemesis\t:info\t:start\tnil\n"
     text += "INFO jepsen.util: 0\t:invoke\t:write\t1\nINFO jepsen.util: 0\t:ok\t:write\t1\n"
+    text += "INFO jepsen.util: 0\t:invoke\t:read\tnil\nINFO jepsen.util: 0\t:ok\t:read\t1\n"
     result = verify(save_file(text))
     assert list(map(str, result.account.left_out)) == [
         "2 lines (from other loggers)",

@@ -123,7 +123,7 @@ def test_unrelated_files_in_a_folder_are_skipped(tmp_path: Path) -> None:
 
 
 def test_a_data_type_of_transactions_can_be_named(tmp_path: Path) -> None:
-    history = read_text(tmp_path, '{"process":0,"txn":[["append","x",1]],"call":1,"return":2}')
+    history = read_text(tmp_path, '{"process":0,"txn":[["append","x",1],["r","x",[1]]],"call":1,"return":2}')
     result = verify(history, model="list-append", consistency=["serializable"])
     assert (result.datatype, result.verdict) == ("list-append", Verdict.HOLDS)
     with pytest.raises(DscheckError, match="transactions with append, which rw-register does not have"):

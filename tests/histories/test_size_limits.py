@@ -82,7 +82,8 @@ def test_every_command_names_its_option(tmp_path, monkeypatch, command, piped, o
     assert refused.exit_code == 4
     assert refused.output.startswith("standard input" if piped else "history")
     assert option in refused.output
-    assert CliRunner().invoke(main, [*args, "1K"], input=LINE).exit_code == 0
+    accepted = ["--allow-vacuous"] if command.startswith("verify") else []
+    assert CliRunner().invoke(main, [*args, "1K", *accepted], input=LINE).exit_code == 0
 
 
 @pytest.mark.parametrize("out_of_core", [False, True])

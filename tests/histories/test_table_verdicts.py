@@ -89,7 +89,7 @@ def test_write_without_an_argument_is_rejected(tmp_path: Path) -> None:
     for more in ("", '{"client":"a","op":"put","key":"k","start":3,"end":4,"value":1}'):
         with pytest.raises(HistoryError, match="line 1: put has no argument; write null if it was nil"):
             verify_text(tmp_path, write + more)
-    assert verify_text(tmp_path, write.replace("}", ',"value":null}')).verdict is HOLDS
+    assert verify_text(tmp_path, write.replace("}", ',"value":null}')).history.operation(0).argument is None
     assert verify_text(tmp_path, "client,op,key,value\na,put,k,\na,get,k,\n").sentence().endswith("are empty")
 
 
@@ -164,7 +164,7 @@ def test_written_tables_name_their_unit(tmp_path: Path) -> None:
 def test_bounded_staleness_uses_the_inferred_unit(tmp_path: Path) -> None:
     text = format_stale_read("start", "end").replace("170000000002", "170000000902")
     assert verify_text(tmp_path, text, "bounded-staleness:t=100ms").verdict is VIOLATED
-    assert verify_text(tmp_path, text, "bounded-staleness:t=10s").verdict is HOLDS
+    assert verify_text(tmp_path, text, "bounded-staleness:t=10s").level_results[0].verdict is HOLDS
 
 
 def test_operations_within_the_time_resolution_may_overlap(tmp_path: Path) -> None:
@@ -271,7 +271,7 @@ def test_mixed_local_and_absolute_times_are_rejected(start: str, end: str, tmp_p
     with pytest.raises(HistoryError, match="line 2: this time has no time zone, but others do"):
         verify_text(tmp_path, f"client,op,value,start,end\na,write,1,{start},{end}\n")
     local = "2026-12-23T10:00:00,2026-12-23T10:00:01"
-    assert verify_text(tmp_path, f"client,op,value,start,end\na,write,1,{local}\n").verdict is HOLDS
+    assert verify_text(tmp_path, f"client,op,value,start,end\na,write,1,{local}\n").history.ordered_in_time
 
 
 def test_outcome_column_is_detected_by_its_values(tmp_path: Path) -> None:

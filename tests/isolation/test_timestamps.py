@@ -151,7 +151,7 @@ def test_timestamped_reads_must_contain_the_initial_elements(read: tuple[int, ..
 def test_timestamps_of_set_transactions_are_ignored() -> None:
     builder = Builder()
     builder.respond(builder.invoke(0, "txn", micro=[("add", "x", 1)]), stamps=(1, 2))
-    assert verify(builder.build()).verdict is Verdict.HOLDS
+    assert verify(builder.build(), allow_vacuous=True).verdict is Verdict.HOLDS
 
 
 def test_timestamped_levels_are_checked_by_default() -> None:

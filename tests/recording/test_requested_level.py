@@ -22,7 +22,7 @@ class Mine(sqlite.Sqlite):
     consistency_names = %r
 """
 BRIEFLY = ("--clients", 1, "--for", "0.01s", "--into", "run")
-STALE_SET = [("add", 1, None), ("read", None, []), ("read", None, [1])]
+STALE_SET = [("add", 0, None), ("add", 1, None), ("read", None, []), ("read", None, [1])]
 
 
 @pytest.fixture(autouse=True)

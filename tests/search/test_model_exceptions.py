@@ -196,7 +196,7 @@ def test_an_exception_in_a_history_specification_exits_with_4(where: str, what: 
     spec_file, history = tmp_path / "mine.py", tmp_path / "run.jsonl"
     spec_file.write_text(SPECIFICATION.format_map({**FINE, where: what}))
     history.write_text(HISTORY)
-    outcome = dscheck("verify", history, "--model", spec_file)
+    outcome = dscheck("verify", history, "--model", spec_file, "--allow-vacuous")
     is_called = where != "repr"  # states are never printed
     assert outcome.exit_code == (4 if is_called else 0), outcome.output
     assert ("SystemExit" in outcome.stderr or "KeyError" in outcome.stderr) is is_called

@@ -115,6 +115,8 @@ class Doubt:
     is_vacuity: bool = field(default=False, compare=False, repr=False)
     """Whether the doubt is that the run tested nothing. In a search of many runs, another run that does test
     something may remove such a doubt. The field is not stored."""
+    level: str = field(default="", compare=False, repr=False)
+    """The consistency level that was not tested, if the doubt is about no other. It is not stored."""
 
     @classmethod
     def of_vacuity(cls, reason: str, remedy: str = "") -> Doubt:
@@ -199,6 +201,11 @@ class Account:
             complete: whether the check covered all that was requested; `allow_vacuous` does not waive this.
         """
         return Verdict.HOLDS if complete and not self.obstacle else Verdict.UNDECIDED
+
+    def qualify(self, headline: str) -> str:
+        """Return the headline of a pass, which must say so if it was accepted although it tested nothing."""
+        reason = next((doubt.reason for doubt in self.untested if doubt.is_vacuity), "")
+        return f"{headline}, but {reason}" if reason else headline
 
     def rows(self) -> Iterator[tuple[str, str]]:
         """Yield a title and a text for each part that is not empty, except the doubts."""

@@ -102,6 +102,16 @@ class Budget:
         """Whether the deadline has passed."""
         return self.seconds_left == 0.0
 
+    @contextmanager
+    def shortened(self, seconds: float) -> Iterator[None]:
+        """Within the block, move the deadline to at most this many seconds from now."""
+        original = self._seconds
+        self._seconds = min(self.elapsed() + seconds, math.inf if original is None else original)
+        try:
+            yield
+        finally:
+            self._seconds = original
+
     def remaining(self, max_seconds: float | None = None) -> Limits:
         """Return the limits for a part of the check: what is left, but no more than `max_seconds`."""
         candidates = [seconds for seconds in (self.seconds_left, max_seconds) if seconds is not None]

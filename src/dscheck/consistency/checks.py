@@ -21,12 +21,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from typing import Final
 
 import numpy as np
 import numpy.typing as npt
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import with_article
+from dscheck.common.formatting import plural, with_article
 from dscheck.common.limits import Budget, LimitReached, enforce_limits
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
@@ -45,6 +46,7 @@ from dscheck.consistency.level_result import (
     ABORT_EXCEPTIONS,
     INTERRUPT_REASON,
     TRUNCATED_REASON,
+    UNREQUESTED_SECONDS,
     LevelResult,
     describe_abort,
     mark_unchecked,
@@ -53,6 +55,9 @@ from dscheck.consistency.level_result import (
 from dscheck.consistency.levels import IMPLICATIONS, REGISTER_IMPLICATIONS, Family, resolve
 from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.specifications.catalogue import is_own
+
+_MAX_UNREQUESTED_OPERATIONS: Final = 20_000
+"""In a longer history, merely preparing the session levels takes longer than refuting linearizability."""
 
 
 class HistoryChecks:
@@ -123,11 +128,25 @@ class HistoryChecks:
         if results[0].verdict is Verdict.HOLDS or not self._data_type.is_register:
             return results
         try:
-            return results + self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+            return results + self._check_weaker_sessions(is_settled=results[0].verdict is Verdict.VIOLATED)
         except DscheckError as error:  # the values do not fit, such as strings that are appended to
             return results + [
                 mark_unchecked(name, f"not applicable: {error}") for name in sessions.DEFAULT_LEVELS
             ]
+
+    def _check_weaker_sessions(self, *, is_settled: bool) -> list[LevelResult]:
+        """Check the session levels unrequested, which get little time if the verdict is settled."""
+        if not is_settled or self._abort_reason:
+            return self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+        if len(self.history) > _MAX_UNREQUESTED_OPERATIONS:
+            size, option = plural(_MAX_UNREQUESTED_OPERATIONS, "operation"), format_option("consistency")
+            reason = f"above {size}, it is checked only if you request it with {option}"
+            return [mark_unchecked(name, reason) for name in sessions.DEFAULT_LEVELS]
+        with self._budget.shortened(max(UNREQUESTED_SECONDS, self._budget.elapsed())):
+            results = self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
+        if self._abort_reason != INTERRUPT_REASON:
+            self._abort_reason = self._budget.exhausted_reason
+        return results
 
     def _check_deliveries(self) -> list[LevelResult]:
         """Check the delivery guarantees that the data type has, if any."""

@@ -126,7 +126,10 @@ class FamilyChecks:
             case Family.TRANSACTIONS:
                 # A bank has no micro-operations. Its checker interprets the recorded calls by itself.
                 return isolation.check(
-                    self._interpretation.recorded if history.micro is None else history, names, self._limits
+                    self._interpretation.recorded if history.micro is None else history,
+                    names,
+                    self._limits,
+                    are_requested=bool(self._interpretation.decisions.levels),
                 )
             case Family.SESSIONS:
                 return self._check_sessions(history, names)

@@ -51,3 +51,8 @@ def running_max_by_group(values: _Numbers, groups: _Numbers) -> _Numbers:
     # With this offset, every value exceeds all values of the earlier groups.
     offset: _Numbers = groups * (values.max(initial=0) + 1)
     return np.maximum.accumulate(values + offset) - offset
+
+
+def has_repeats(values: _Numbers) -> bool:
+    """Return whether some value occurs twice."""
+    return len(np.unique(values)) < len(values)

@@ -28,6 +28,10 @@ TRUNCATED_REASON: Final = "the rest of the history is missing"
 MISSING_PARTS_REASON: Final = "parts of the history are missing, and may explain the apparent violation"
 ABORT_EXCEPTIONS: Final = (KeyboardInterrupt, MemoryError)
 """The exceptions that abort a check. Results obtained before them remain valid."""
+UNREQUESTED_SECONDS: Final = 2.0
+"""After a violation, unrequested levels get this time, or as much as the check has taken so far."""
+NOT_FALSIFIABLE: Final = "nothing in this history could violate the level"
+"""Why a level was not tested, if its checker gives no `untested_reason`."""
 _NO_ACCOUNT: Final = Account()
 """The empty account, which all results share by default."""
 
@@ -193,6 +197,13 @@ def undecided_if_holds(result: LevelResult, reason: str) -> LevelResult:
     if result.verdict is not Verdict.HOLDS:
         return result
     return replace(result, verdict=Verdict.UNDECIDED, covered=f"{result.covered}; {reason}", implied_by=None)
+
+
+def mark_untested(result: LevelResult, reason: str) -> LevelResult:
+    """Mark a level that holds as not tested, if there is a reason."""
+    if result.verdict is not Verdict.HOLDS or not reason:
+        return result
+    return replace(result, vacuous=True, untested_reason=reason)
 
 
 def mark_unchecked(level: str, reason: str, *, algorithm: str = "none") -> LevelResult:

@@ -1,8 +1,9 @@
 """`Verification`, the result of `verify`: the overall verdict, one result per level, and the witnesses.
 
 A *witness* is a few operations that prove a violation. The *account* lists what was checked, guessed and left
-out. If it has a doubt, such as that no read succeeded, no level of a `Verification` holds. The text, the page
-and the JUnit XML are all rendered from `report`.
+out. If it has a doubt, such as that no read succeeded, no level of a `Verification` holds. A requested level
+that was not tested is a doubt too, but leaves the other levels as they are. The text, the page and the JUnit
+XML are all rendered from `report`.
 
 A *level* is a consistency model, such as serializable. The *requested* levels decide the verdict, and others
 may be checked as well. An *anomaly* is one kind of violation, with its witness. A *row* is the index of an
@@ -31,7 +32,7 @@ from dscheck.common.report.tree import Block, Fact, Facts, Figure, Preformatted,
 from dscheck.common.stored import VERIFICATION
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
-from dscheck.consistency.doubts.vacuity import build_account
+from dscheck.consistency.doubts.vacuity import build_account, doubt_untested_levels
 from dscheck.consistency.findings import report_finding, report_node_failures
 from dscheck.consistency.interpretation.passes import Decisions
 from dscheck.consistency.level_result import (
@@ -100,6 +101,9 @@ class Verification(Outcome):
 
     def __post_init__(self) -> None:
         self._add_violations_of_run()
+        # `replace` may have changed the levels, so their doubts are derived again.
+        general = tuple(doubt for doubt in self.account.untested if not doubt.level)
+        self._set("account", replace(self.account, untested=general))
         self._complete_account()
         if self.account.verdict(complete=True) is not Verdict.HOLDS:  # the account has a doubt
             obstacle = self.account.obstacle
@@ -107,6 +111,8 @@ class Verification(Outcome):
                 "level_results", tuple(undecided_if_holds(result, obstacle) for result in self.level_results)
             )
             self._set("strongest_satisfied", ())
+        if self.verdict is not Verdict.VIOLATED and not any(one.is_vacuity for one in self.account.untested):
+            self._set("account", self.account + Account(untested=doubt_untested_levels(self._requested)))
 
     def _add_violations_of_run(self) -> None:
         """Add what was found during the recording, such as a node that crashed, as violated levels."""
@@ -209,7 +215,7 @@ class Verification(Outcome):
         if self.abort_reason:
             return f"{name} is undecided: {self.abort_reason}"
         if self.verdict is Verdict.HOLDS:
-            return f"{name} is {requested}"
+            return self.account.qualify(f"{name} is {requested}")
         if self.verdict is Verdict.VIOLATED:
             violated = [result.level for result in self._requested if result.verdict is Verdict.VIOLATED]
             # A later entry of `requested_levels` may have come from `_add_violations_of_run`, and need not be
@@ -231,7 +237,8 @@ class Verification(Outcome):
         evidence = format_evidence(self.history, groups)
         # With an obstacle, and without an anomaly or an ambiguity, all levels are undecided for the same
         # reason. Their table would then add nothing.
-        do_levels_matter = groups or self._question or not self.account.obstacle
+        is_of_levels = len(self.requested_levels) > 1 and any(one.level for one in self.account.untested)
+        do_levels_matter = groups or self._question or is_of_levels or not self.account.obstacle
         levels = list(self._format_levels(verbose=verbose)) if verbose or do_levels_matter else []
         # A `Figure` is a drawing for the HTML page, with the text that replaces it elsewhere.
         blocks: list[Block] = [

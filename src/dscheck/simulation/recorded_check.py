@@ -32,7 +32,7 @@ from dscheck.consistency.definitions.implications import propagate_verdicts
 from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.findings import CRASH_FREE
 from dscheck.consistency.interpretation.passes import interpret
-from dscheck.consistency.level_result import INTERRUPT_REASON, mark_unchecked
+from dscheck.consistency.level_result import INTERRUPT_REASON, LevelResult, mark_unchecked
 from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
@@ -195,8 +195,9 @@ def _include_level(
         was aborted, or got Ctrl-C   keeps its result, or else is listed as unchecked
         ran to its end               keeps its result, or else is checked
     """
-    # The algorithm "none" marks a level that was listed, but not checked.
-    others = [entry for entry in default.level_results if entry.level != level or entry.algorithm != "none"]
+    others = [
+        entry for entry in default.level_results if entry.level != level or _was_checked(entry, default)
+    ]
     if is_cut_short:  # a limit marks results as interrupted, although the user pressed no Ctrl-C
         others = [
             replace(entry, interrupted=False)
@@ -218,6 +219,12 @@ def _include_level(
         weakest_violated=select_weakest((*default.weakest_violated, *result.weakest_violated)),
         seconds=default.seconds + result.seconds,
     )
+
+
+def _was_checked(entry: LevelResult, default: Verification) -> bool:
+    """Whether a level was not only listed, or given the short time of one that follows a violation."""
+    is_rationed = default.verdict is Verdict.VIOLATED and entry.verdict is Verdict.UNDECIDED
+    return entry.algorithm != "none" and (entry.interrupted or not is_rationed)
 
 
 def _explain_substitute(result: Verification, reason: str) -> Verification:

@@ -165,6 +165,10 @@ class DataType:
     has_relative_updates = False
     """Whether updates are relative, as increments are, so an unknown value stays unknown after one."""
 
+    def explain_untested(self, history: History) -> str:
+        """Return why the calls cannot violate linearizability despite their results; empty if they can."""
+        return ""
+
     def correct_accesses(self, history: History, rows: Codes, reads: Rows, writes: Rows) -> tuple[Rows, Rows]:
         """Return which of `rows` read and which write.
 

@@ -3,11 +3,19 @@
 from __future__ import annotations
 
 from dscheck.consistency.data_types.data_type import DataType, MinimalTest
+from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.linearizability.near_linear.unique_ids import IdAlgorithm
+from dscheck.histories.history import OK, History
 from dscheck.specifications import unique_ids
 
 
-class UniqueIdsType(DataType):
+class _IdsType(DataType):
+    def explain_untested(self, history: History) -> str:
+        is_tested = history.metadata.initial is not None or has_repeats(history.key[history.outcome == OK])
+        return "" if is_tested else "only one id was generated"
+
+
+class UniqueIdsType(_IdsType):
     specification = unique_ids.UniqueIds
     needs_order = False  # ids are unique or not in any order
     violation = "a duplicate id"
@@ -15,6 +23,6 @@ class UniqueIdsType(DataType):
     near_linear = IdAlgorithm(is_sequence=False)
 
 
-class SequenceType(DataType):
+class SequenceType(_IdsType):
     specification = unique_ids.Sequence
     near_linear = IdAlgorithm(is_sequence=True)

@@ -1,21 +1,34 @@
-"""How locks without owners are checked.
+"""How locks are checked.
 
-A process that acquires a lock twice violates these types, but not a reentrant lock. So if the type was only
-guessed, such a history is also checked as a `reentrant-lock`.
+A process that acquires a lock twice violates a lock without owners, but not a reentrant one. So if the type
+was only guessed, such a history is also checked as a `reentrant-lock`.
 """
 
 from __future__ import annotations
 
 from dscheck.consistency.data_types.data_type import DataType, PartitionObstacle
+from dscheck.consistency.groups import has_repeats
 from dscheck.consistency.interpretation.locks import is_acquired_again
 from dscheck.consistency.linearizability.near_linear import sets_and_locks
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
 from dscheck.histories.history import History
-from dscheck.specifications.lock import FencedLock, Mutex
+from dscheck.specifications.lock import FencedLock, Mutex, OwnedLock, ReentrantLock
 from dscheck.specifications.specification import Specification
 
 
-class LockType(DataType):
+class OwnedLockType(DataType):
+    specification: type[Specification] = OwnedLock
+
+    def explain_untested(self, history: History) -> str:
+        is_tested = history.metadata.initial or has_repeats(history.key)
+        return "" if is_tested else "no lock was called twice"
+
+
+class ReentrantLockType(OwnedLockType):
+    specification = ReentrantLock
+
+
+class LockType(OwnedLockType):
     specification: type[Specification] = FencedLock
 
     def list_look_alikes(self, history: History) -> list[str]:

@@ -1,8 +1,8 @@
 """How registers and key-value stores are checked.
 
 Each class pairs a `specification`, which says what the functions do, with what is special about checking it.
-All three types have a near-linear algorithm for linearizability in the engine. It is tried first, and the
-general search takes the keys that it cannot decide.
+Registers and stores have a near-linear algorithm for linearizability in the engine. It is tried first, and
+the general search takes the keys that it cannot decide.
 
 A store differs from a register in two ways: its `delete` may report whether the key existed, and its `get`
 may return "" for an absent key.
@@ -22,10 +22,10 @@ from dscheck.consistency.linearizability import initial_candidates, prelude
 from dscheck.consistency.linearizability.near_linear import registers
 from dscheck.consistency.linearizability.near_linear.engine import EngineAlgorithm
 from dscheck.consistency.versioned_kv.advice import add_model_advice, has_store_arguments
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.key_value import KeyValue
-from dscheck.specifications.register import CasRegister, Register
+from dscheck.specifications.register import CasRegister, MultiRegister, Register
 from dscheck.specifications.specification import Specification
 
 
@@ -51,6 +51,15 @@ class RegisterType(DataType):
 class CasRegisterType(RegisterType):
     specification = CasRegister
     near_linear = EngineAlgorithm(registers.CAS_REGISTER)
+
+
+class MultiRegisterType(DataType):
+    specification = MultiRegister
+
+    def explain_untested(self, history: History) -> str:
+        """The result of a transaction is the list of the values that it read."""
+        results = history.result[history.outcome == OK]
+        return "no transaction read a key" if np.isin(results, (NIL, history.values.code(()))).all() else ""
 
 
 class _KeyValueAlgorithm(EngineAlgorithm):

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
+from dscheck.common.account import Account, Guess
 from dscheck.common.limits import Budget
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.data_type import DataType
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.linearizability import positions
 from dscheck.consistency.versioned_kv import check as versioned_kv
+from dscheck.consistency.versioned_kv.version_zero import read_zero_as_absent
 from dscheck.histories.history import History
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
@@ -47,3 +50,13 @@ class VersionedKeyValueType(DataType):
             return None
         implied_by = result.level if result.verdict is Verdict.HOLDS else None
         return replace(result, level=level, implied_by=implied_by)
+
+    def recheck(
+        self, result: LevelResult, history: History, run: Callable[[History], LevelResult]
+    ) -> tuple[LevelResult, tuple[str, ...]]:
+        """After a violation, read the expected version 0 as "absent", unless some entry has that version."""
+        if (creating := read_zero_as_absent(history)) is None:
+            return result, ()
+        other = run(creating)
+        guess = Account(guesses=(Guess("expected version 0", "if absent"),))
+        return replace(other, account=other.account + guess), ()

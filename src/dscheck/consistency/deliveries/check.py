@@ -21,12 +21,17 @@ from time import perf_counter
 from typing import Final
 
 from dscheck.common.account import Account
-from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
 from dscheck.consistency.deliveries.queues import QueueChecker
 from dscheck.consistency.deliveries.records import mark_polls
-from dscheck.consistency.level_result import MISSING_PARTS_REASON, Finding, LevelResult, undecided_if_violated
-from dscheck.histories.history import History
+from dscheck.consistency.level_result import (
+    MISSING_PARTS_REASON,
+    Finding,
+    LevelResult,
+    mark_untested,
+    undecided_if_violated,
+)
+from dscheck.histories.history import FAIL, OK, History
 
 IMPLICATIONS: Final = {"exactly-once": ("at-least-once", "at-most-once")}
 QUEUE_LEVELS: Final = ("exactly-once", "at-least-once", "at-most-once")
@@ -79,12 +84,24 @@ def check(
             algorithm=f"counting of sent and received messages (Jepsen's {workload})",
             anomalies=finding.anomalies,
             warnings=() if finding.anomalies else warnings,
-            vacuous=checker.is_vacuous and finding.verdict is Verdict.HOLDS,
             seconds=perf_counter() - start,
             account=history.account + unpolled_account if forbids_loss else history.account,
         )
         # If some writers are missing from the history, their messages would seem to come from nowhere.
         if history.metadata.is_partial:
             result = undecided_if_violated(result, MISSING_PARTS_REASON)
-        results.append(result)
+        results.append(mark_untested(result, _explain_untested(history, checker, level)))
     return results
+
+
+def _explain_untested(history: History, checker: QueueChecker | LogChecker, level: str) -> str:
+    """Return why the history cannot violate a level; empty if it can."""
+    sends = history.calls(checker.put) if isinstance(checker, QueueChecker) else history.calls("send", "txn")
+    is_acknowledged = bool(history.metadata.initial) or (history.outcome[sends] == OK).any()
+    # A transaction that timed out must be delivered whole if any of its messages is.
+    if level == "at-least-once" and not (is_acknowledged or history.calls("txn").any()):
+        return "no message was acknowledged"
+    # A receiver could have got a message whose send had failed.
+    has_rollback = (history.outcome[sends] == FAIL).any() and (history.outcome[~sends] == OK).any()
+    is_tested = has_rollback and not is_acknowledged and level != "in-order"
+    return "no message was received" if checker.is_vacuous and not is_tested else ""

@@ -4,6 +4,7 @@ A *put* is a call that adds an element, and a *take* is a call that removes one.
 
     put(1), put(2), take() -> 2, take() -> nil     1 is lost: the queue was found empty without it
     put(1), put(2), take() -> 2                    undecided: 1 may still be in the queue
+    take() -> nil, put(1)                          undecided too
     put(1), take() times out, take() -> nil        no loss: the first take may have removed 1
 
 Order is ignored, as in Jepsen's total-queue. An operation that timed out may or may not have added or removed
@@ -47,7 +48,7 @@ class QueueChecker:
         calls. Reports leave the added puts out.
         """
         self._history = history = add_initial_puts(history, put) if history.metadata.initial else history
-        self._is_drained = is_drained
+        self.put, self._is_drained = put, is_drained
         takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         self._takes = takes[np.argsort(history.key[takes], kind="stable")]
         """The removals that did not fail, including those that found the queue empty; sorted by key."""
@@ -91,7 +92,13 @@ class QueueChecker:
             )
             if empty_take is not None:
                 # A put that had not returned when that take began may have added its element afterwards.
-                lost = lost[history.returned[lost] < history.invoked[empty_take]]
+                is_late = history.returned[lost] >= history.invoked[empty_take]
+                if is_late.any():
+                    inconclusive = (
+                        f"{self._format_element(lost[is_late][0])} was never removed, but the queue was not "
+                        "drained after it was added"
+                    )
+                lost = lost[~is_late]
             indeterminate = int((history.outcome[takes] == INFO).sum())  # each may have removed one element
             if empty_take is None and not self._is_drained:
                 inconclusive = (

@@ -7,7 +7,8 @@ with a *doubt* in its account. A history tests something if a successful read fo
 outcome is known. A write that timed out counts too, if some result cannot be explained without it.
 
 These rules apply only if some call failed or timed out. Any history is vacuous if all its values are empty,
-which happens when a table's columns were misread.
+which happens when a table's columns were misread. Each checker also marks the levels that it could not test,
+and `doubt_untested_levels` makes doubts of the requested ones.
 
 `build_account` is the entry point. The *account* of a result lists what was checked, guessed and left out.
 The facts are measured as an `Activity`, which has the rules; an out-of-core check adds up one for each
@@ -16,22 +17,26 @@ partition. An operation's outcome is OK, FAIL (it had no effect) or INFO (unknow
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
 from dscheck.common.account import Account, Doubt, Exercise, Guess
+from dscheck.common.verdict import Verdict
 from dscheck.consistency.doubts.activity import REMEDY, Activity, is_custom
 from dscheck.consistency.doubts.tested_functions import measure_functions
 from dscheck.consistency.doubts.tested_writes import Check, constrains_initial, mark_calls, measure_accesses
 from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
 from dscheck.histories.history import ADD, APPEND, FAIL, INCREMENT, INFO, OK, READ, SCAN, WRITE, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.functions import Effect, Function, ResultKind
 
 _LOG_REMEDY: Final = f"check how the log's outcomes and errors were read; if that is right, {REMEDY}"
+_LEVEL_REMEDY: Final = "record calls whose results could violate it"
 _SEVERAL_READS: Final = 5
 """From this many reads on, it is unlikely that all of them really timed out."""
 
@@ -73,6 +78,20 @@ def build_account(
     if len(history.functions) == 1:
         own = replace(own, exercised=tuple(exercise for exercise in own.exercised if exercise.parts != parts))
     return Account(guesses=guesses) + own + counted
+
+
+def doubt_untested_levels(requested: Sequence[LevelResult]) -> tuple[Doubt, ...]:
+    """Return a doubt for each requested level that holds only because nothing could have violated it."""
+    untested = [result for result in requested if result.verdict is Verdict.HOLDS and result.vacuous]
+    doubts = []
+    for result in untested:
+        reason = result.untested_reason or NOT_FALSIFIABLE
+        if len(untested) == len(requested):
+            doubt = Doubt.of_vacuity(reason, _LEVEL_REMEDY)
+        else:
+            doubt = Doubt(format_untested(result.level, reason), _LEVEL_REMEDY, is_vacuity=True)
+        doubts.append(replace(doubt, level=result.level))
+    return tuple(doubts)
 
 
 def _doubt_unknown_reads(history: History, decisions: Decisions) -> tuple[Doubt, ...]:

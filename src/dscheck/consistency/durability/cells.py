@@ -23,14 +23,15 @@ usable as a dict key that also distinguishes types, such as 1 and True.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
+from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
 from dscheck.histories.history import FAIL, MICRO_KINDS, OK, History
 from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
@@ -38,7 +39,8 @@ from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
 from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import declared_functions
-from dscheck.specifications.versioned_kv.calls import expand_argument
+from dscheck.specifications.versioned_kv.calls import expand_argument, expand_result
+from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 UNSEEN: Final = object()
 """The value of a read or write that shows a key to exist, but not what it holds."""
@@ -60,7 +62,7 @@ class Cell:
     initial: Any
     is_sum: bool = False
     element: tuple[Any, ...] = ()
-    """`(x,)` if the cell stands for whether the collection `key` has the element x; otherwise empty."""
+    """`(x,)` if the cell stands for the element x of the collection `key`; otherwise empty."""
     writes: list[Access] = field(default_factory=list)
     """The writes that did not fail."""
     reads: list[Access] = field(default_factory=list)
@@ -83,25 +85,38 @@ class _NotUnderstoodError(Exception):
     """A call may change the state in a way that the cells do not describe."""
 
 
-def list_cells(history: History, datatype: str) -> list[Cell]:
+class Cells(NamedTuple):
+    """The result of `list_cells`."""
+
+    cells: list[Cell]
+    obstacle: str = ""
+    """Why some or all of the data has no cells; empty if all has."""
+
+
+def list_cells(history: History, datatype: str) -> Cells:
     """Return the cells of a history whose final reads are marked.
 
-    The list is empty if the data type has no cells, or if some call does not fit them. Such a call might
-    explain a missing write, so no loss could be proved.
+    A key has none if one of its calls does not fit them. Such a call might explain a missing write, so no
+    loss could be proved.
     """
-    split = _SPLITTERS.get(datatype)
-    # `micro` has the steps of transactions, if there are any. Only registers and collections support them.
-    if split is None or (history.micro is not None and split not in (_split_registers, _split_collections)):
-        return []
-    steps = _iter_steps(history, skips_early_reads=split in (_split_collections, _split_bank))
-    try:
-        return list(split(steps, history.metadata.initial))
-    except _NotUnderstoodError:
-        return []
+    # `micro` has the steps of transactions, if there are any.
+    split = _SPLITTERS.get(datatype) if history.micro is None else _split_by_functions
+    if split is None:
+        return Cells([], f"{with_article(datatype)} has no read of all its data")
+    skips_early_reads = datatype in ("append-list", "list-append", "set", "sorted-set", "bank")
+    steps = _iter_steps(history, skips_early_reads=skips_early_reads)
+    cells, obstacle = list[Cell](), ""
+    for group in [list(steps)] if split in (_split_bank, _split_store) else _group_by_key(steps):
+        try:
+            cells += list(split(group, history.metadata.initial))
+        except _NotUnderstoodError:
+            calls = join_with_and(list(dict.fromkeys(step.function for step in group)))
+            obstacle = obstacle or f"the final value does not follow from these calls of {calls}"
+    return Cells(cells, obstacle)
 
 
 def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]:
-    """Yield the successful reads, and the other steps unless they failed.
+    """Yield the successful reads other than scans, and the other steps unless they failed.
 
     With `skips_early_reads`, the only reads are the final ones. That saves decoding the long results of reads
     of whole collections.
@@ -120,57 +135,103 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
     for row, outcome, is_final, number, key, argument, result in zip(*lists, strict=True):
         function = names[number]
         is_read = function in _READS
-        if outcome == FAIL or (is_read and (outcome != OK or (skips_early_reads and not is_final))):
+        if (
+            outcome == FAIL
+            or function == "scan"
+            or (is_read and (outcome != OK or (skips_early_reads and not is_final)))
+        ):
             continue
         yield _Step(row, function, decode(key), decode(argument), decode(result), outcome == OK, is_final)
 
 
-def _group_by_key(steps: Iterable[_Step]) -> Iterator[tuple[Any, list[_Step]]]:
+def _group_by_key(steps: Iterable[_Step]) -> Iterable[list[_Step]]:
     groups = defaultdict(list)
     for step in steps:
         groups[typed_key(step.key)].append(step)
-    return ((group[0].key, group) for group in groups.values())
+    return groups.values()
 
 
-def _split_registers(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
-    for key, group in _group_by_key(steps):
-        cell = Cell(key, initial)
-        for step in group:
-            if step.function in READS:
-                cell.reads.append(Access(step.row, step.result))
-            elif step.function == CAS:
-                if step.result is not False:
-                    cell.writes.append(Access(step.row, step.argument[1]))  # the argument is (old, new)
-            elif step.function in OVERWRITES:
-                cell.writes.append(Access(step.row, None if step.function == "delete" else step.argument))
-            else:
-                raise _NotUnderstoodError
+def _split_by_functions(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    """Split a key of transactions, which is a collection, a counter or a register."""
+    functions = {step.function for step in steps}
+    if functions & {"append", "add"}:
+        return _split_collection(steps, initial)
+    return _split_counter(steps, initial) if "inc" in functions else _split_register(steps, initial)
+
+
+def _split_register(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    cell = Cell(steps[0].key, initial)
+    for step in steps:
+        if step.function in READS:
+            cell.reads.append(Access(step.row, step.result))
+        elif step.function == CAS:
+            if step.result is not False:
+                cell.writes.append(Access(step.row, step.argument[1]))  # the argument is (old, new)
+        elif step.function in OVERWRITES:
+            cell.writes.append(Access(step.row, None if step.function == "delete" else step.argument))
+        else:
+            raise _NotUnderstoodError
+    yield cell
+
+
+def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    """Split a key of a key-value store: a register, for which "" is nil, or a string that only grows."""
+    if all(step.function != "append" for step in steps):
+        [cell] = _split_register(steps, None if initial == "" else initial)
+        for accesses in (cell.reads, cell.writes):
+            accesses[:] = (Access(one.row, None) if one.value == "" else one for one in accesses)
         yield cell
+        return
+    reads = [
+        Access(step.row, step.result or "") for step in steps if step.function in READS and step.is_final
+    ]
+    is_text = all(isinstance(text, str) for text in (initial or "", *(read.value for read in reads)))
+    if not is_text or any(step.function not in (*READS, "append") for step in steps):
+        raise _NotUnderstoodError
+    appends = defaultdict(list)
+    for step in steps:
+        if step.function == "append" and step.argument:
+            appends[step.argument].append(step)
+    for text, group in appends.items():
+        counts = [Access(read.row, read.value.count(text)) for read in reads]
+        yield _build_element(group, text, (initial or "").count(text), counts)
 
 
-def _split_collections(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
-    """Split lists, sets and sorted sets into one register for each element: whether it is there.
+def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    """Split a list, set or sorted set into one cell for each element.
 
     The order of the elements is ignored here, since the checks of the consistency levels cover it.
     """
-    initial_elements = set(map(typed_key, initial or ()))
-    for key, group in _group_by_key(steps):
-        cells: dict[Any, Cell] = {}
-        for step in group:
-            if step.function in _READS:
+    changes, elements = defaultdict(list), {}
+    for step in steps:
+        if step.function in _READS:
+            continue
+        if step.function not in (*_ADDS, *_REMOVALS):
+            raise _NotUnderstoodError
+        element = step.argument
+        if step.function in ("zadd", "zincrby"):  # each adds the member if it is missing, unless it has XX
+            element, _, *options = step.argument
+            if "XX" in map(str.upper, options):
                 continue
-            if step.function not in (*_ADDS, *_REMOVALS):
-                raise _NotUnderstoodError
-            # A sorted set's `zincrby` takes (element, amount), and adds the element if it is missing.
-            element = step.argument[0] if step.function == "zincrby" else step.argument
-            if (name := typed_key(element)) not in cells:
-                cells[name] = Cell(key, name in initial_elements, element=(element,))
-            cells[name].writes.append(Access(step.row, step.function in _ADDS))
-        for read in filter(_reads_all_elements, group):
-            present = set(map(typed_key, read.result or ()))
-            for name, cell in cells.items():
-                cell.reads.append(Access(read.row, name in present))
-        yield from cells.values()
+        changes[name := typed_key(element)].append(step)
+        elements[name] = element
+    reads = [
+        (read.row, Counter(map(typed_key, read.result or ()))) for read in filter(_reads_all_elements, steps)
+    ]
+    initial_counts = Counter(map(typed_key, initial or ()))
+    for name, group in changes.items():
+        counts = [Access(row, present[name]) for row, present in reads]
+        yield _build_element(group, elements[name], initial_counts[name], counts)
+
+
+def _build_element(changes: Sequence[_Step], element: Any, initial: int, counts: list[Access]) -> Cell:
+    """Return the register of whether an element is there, or for a list the sum of its several copies."""
+    key = changes[0].key
+    if changes[0].function == "append" and len(changes) + initial > 1:
+        return Cell(key, initial, True, (element,), [Access(step.row, 1) for step in changes], counts)
+    writes = [Access(step.row, step.function in _ADDS) for step in changes]
+    reads = [Access(read.row, read.value > 0) for read in counts]
+    return Cell(key, initial > 0, False, (element,), writes, reads)
 
 
 def _reads_all_elements(step: _Step) -> bool:
@@ -179,43 +240,41 @@ def _reads_all_elements(step: _Step) -> bool:
     return step.is_final and is_whole and isinstance(step.result, tuple | frozenset | None)
 
 
-def _split_counters(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
-    for key, group in _group_by_key(steps):
-        cell = _start_sum(key, initial, group)
-        for step in group:
-            if step.function in CHANGES:
-                amount = _require_integer(1 if step.argument is None else step.argument)
-                cell.writes.append(Access(step.row, -amount if step.function == "dec" else amount))
-            elif step.function not in READS:
-                raise _NotUnderstoodError
-        yield cell
+def _split_counter(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    cell = _start_sum(steps, initial)
+    for step in steps:
+        if step.function in CHANGES:
+            amount = _require_integer(1 if step.argument is None else step.argument)
+            cell.writes.append(Access(step.row, -amount if step.function == "dec" else amount))
+        elif step.function not in READS:
+            raise _NotUnderstoodError
+    yield cell
 
 
-def _split_payments(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
-    """Make a sum of the payments of each key.
+def _split_payments(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
+    """Make a sum of the payments of a key.
 
     A call is `pay(id, amount)`, and a client may repeat it with the same id. Each id counts once. Suppose
     that a call timed out, and that its repetition was acknowledged. The one write then has the row of the
     repetition, so that the sum must include it. An id with two different amounts does not fit a sum.
     """
-    for key, group in _group_by_key(steps):
-        payments: dict[Any, Access] = {}
-        # Acknowledged calls come first, so that one of them stands for its payment.
-        for step in sorted(group, key=lambda step: not step.is_ok):
-            if step.function == "pay" and step.result is not False:
-                payment, amount = step.argument
-                if payments.setdefault(typed_key(payment), Access(step.row, amount)).value != amount:
-                    raise _NotUnderstoodError
-                _require_integer(amount)
-        cell = _start_sum(key, initial, group)
-        cell.writes += sorted(payments.values())
-        yield cell
+    payments: dict[Any, Access] = {}
+    # Acknowledged calls come first, so that one of them stands for its payment.
+    for step in sorted(steps, key=lambda step: not step.is_ok):
+        if step.function == "pay" and step.result is not False:
+            payment, amount = step.argument
+            if payments.setdefault(typed_key(payment), Access(step.row, amount)).value != amount:
+                raise _NotUnderstoodError
+            _require_integer(amount)
+    cell = _start_sum(steps, initial)
+    cell.writes += sorted(payments.values())
+    yield cell
 
 
-def _start_sum(key: Any, initial: Any, steps: Iterable[_Step]) -> Cell:
+def _start_sum(steps: Sequence[_Step], initial: Any) -> Cell:
     """Return a sum with the reads among these steps, and no writes yet."""
     reads = [Access(step.row, _require_integer(step.result or 0)) for step in steps if step.function in READS]
-    return Cell(key, _require_integer(initial or 0), is_sum=True, reads=reads)
+    return Cell(steps[0].key, _require_integer(initial or 0), is_sum=True, reads=reads)
 
 
 def _split_bank(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
@@ -224,6 +283,8 @@ def _split_bank(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         account_name(account): Cell(account, _require_integer(balance), is_sum=True)
         for account, balance in (parse_balances(initial) or {}).items()
     }
+    if not cells:
+        raise _NotUnderstoodError
     for step in steps:
         if step.function == "transfer" and step.result is not False:
             source, target, amount = parse_transfer(step.argument)
@@ -251,7 +312,7 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
     The calls are treated as follows:
 
         get                              a read
-        put, delete                      a write, unless the result says that the store refused it
+        put, cas, delete                 a write, unless the result says that the store refused it
         range (a *listing*)              if it is final, a read of the keys that it covers; else skipped
         watch, or a call with `at`       skipped: it changes no key, and need not show the current values
         a `ttl` or `lease`               does not fit: the key may expire, and so be absent without a loss
@@ -266,19 +327,26 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         argument = expand_argument(step.function, step.argument, step.key)
         if step.function == "watch" or "at" in argument:
             continue
+        result = expand_result(step.function, step.result)
         if step.function == "range":
             if step.is_final:
-                listings.append((step, argument))
+                listings.append((step._replace(result=result), argument))
             continue
-        key, result = argument.get("key"), {} if step.result is None else step.result
-        is_plain = step.function in ("get", "put", "delete") and argument.keys().isdisjoint(("ttl", "lease"))
+        key = argument.get("key")
+        is_plain = step.function in ("get", "put", "cas", "delete") and argument.keys().isdisjoint(
+            ("ttl", "lease")
+        )
         if not (is_plain and isinstance(key, str) and isinstance(result, Mapping)) or initial is not None:
             raise _NotUnderstoodError
         cell = cells.setdefault(key, Cell(key, None))
         if step.function == "get":
             cell.reads.append(Access(step.row, _get_value(result)))
+        elif step.function == "delete" and (result.get("count") == 0 or step.result is False):
+            # It found nothing. With conditions, it may have been refused instead.
+            if argument.keys().isdisjoint(CONDITIONS):
+                cell.writes.append(Access(step.row, None))
         elif result.get("succeeded", True) is True and "error" not in result:
-            value = argument.get("value", UNSEEN) if step.function == "put" else None
+            value = None if step.function == "delete" else argument.get("value", UNSEEN)
             cell.writes.append(Access(step.row, value))
         elif result.get("succeeded") == "unknown":
             raise _NotUnderstoodError
@@ -327,15 +395,18 @@ def _list_functions(effect: Effect, *datatypes: str) -> frozenset[str]:
     return frozenset(function.name for function in declared if function.effect is effect)
 
 
-_ADDS: Final = _list_functions(Effect.WRITE, "append-list", "set") | {"zincrby"}
+_ADDS: Final = _list_functions(Effect.WRITE, "append-list", "set", "sorted-set")
 _REMOVALS: Final = _list_functions(Effect.REMOVE, "set", "sorted-set")
 _READS: Final = READS | _list_functions(Effect.READ, "set", "sorted-set", "versioned-kv")
 """The reads of all types that have cells. `READS` has only those that return a whole value."""
-_SPLITTERS: Final[Mapping[str, Callable[[Iterable[_Step], Any], Iterable[Cell]]]] = {
-    **dict.fromkeys(("register", "cas-register", "rw-register"), _split_registers),
-    **dict.fromkeys(("list-append", "set", "sorted-set"), _split_collections),
-    "counter": _split_counters,
+_SPLITTERS: Final[Mapping[str, Callable[[Sequence[_Step], Any], Iterable[Cell]]]] = {
+    **dict.fromkeys(("register", "cas-register"), _split_register),
+    **dict.fromkeys(("append-list", "set", "sorted-set"), _split_collection),
+    **dict.fromkeys(("rw-register", "list-append"), _split_by_functions),
+    "kv": _split_entry,
+    "counter": _split_counter,
     "payments": _split_payments,
     "bank": _split_bank,
     "versioned-kv": _split_store,
 }
+"""Each gets the steps of one key, except that those of a bank and of a versioned store get all."""

@@ -31,7 +31,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from dscheck.common.account import Account, Doubt
+from dscheck.common.account import Account, Doubt, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
@@ -58,6 +58,14 @@ _WITHOUT_LOST_UPDATES: Final = ("snapshot-isolation", "parallel-snapshot", "repe
 """Under a level that implies none of these, concurrent increments may overwrite each other."""
 _WITH_ORDERED_WRITES: Final = (*_WITHOUT_LOST_UPDATES, "prefix", "consistent-prefix")
 """Under a level that implies none of these, a write may win over a later one, by its timestamp."""
+_FINDING_LOSSES: Final = (
+    "linearizable",
+    "strong-read-atomic",
+    "bounded-staleness:k=1",
+    "convergent",
+    "lossless",
+)
+"""A final read that lacks an acknowledged write violates each of these levels."""
 _DELIVERY: Final = "at-least-once"
 
 
@@ -67,6 +75,7 @@ class Durability(NamedTuple):
     violation: LevelResult | None = None
     doubts: tuple[Doubt, ...] = ()
     warnings: tuple[str, ...] = ()
+    left_out: tuple[Omission, ...] = ()
 
     def add_to(self, result: Verification) -> Verification:
         """Return the verification with these findings.
@@ -79,7 +88,7 @@ class Durability(NamedTuple):
         """
         is_violated = result.verdict is Verdict.VIOLATED
         if self.violation is None:
-            if is_violated or not (self.doubts or self.warnings):
+            if is_violated or not (self.doubts or self.warnings or self.left_out):
                 return result
             results = tuple(
                 replace(checked, warnings=(*checked.warnings, *self.warnings))
@@ -87,7 +96,7 @@ class Durability(NamedTuple):
                 else checked
                 for checked in result.level_results
             )
-            account = result.account + Account(untested=self.doubts)
+            account = result.account + Account(untested=self.doubts, left_out=self.left_out)
             return replace(result, level_results=results, account=account)
         requested = (checked for checked in result.level_results if checked.level in result.requested_levels)
         is_named = any(anomaly.name == _ANOMALY for checked in requested for anomaly in checked.anomalies)
@@ -122,26 +131,24 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
 def check_durability(
     interpretation: Interpretation, levels: Sequence[str], *, replicas_may_reorder: bool = False
 ) -> Durability:
-    """Check a history whose final reads cover all keys. It finds nothing if the input is ambiguous.
+    """Check a history whose final reads cover all keys. What it cannot check is listed as left out.
 
     Args:
         levels: the levels that the system promises.
         replicas_may_reorder: whether a write may win over a later one, whatever these levels say.
     """
     history, decisions = interpretation.history, interpretation.decisions
-    # A write may only seem to be lost if the input can be read in another way, if options such as `ttl` were
-    # removed from its calls, or if the initial values are unknown.
-    is_ambiguous = (
-        interpretation.source.alternatives or interpretation.left_out_options or decisions.is_initial_unknown
-    )
-    if history.final is None or not history.ordered_in_time or history.metadata.is_partial:
+    has_deliveries = _DELIVERY in get_data_type(decisions.datatype).guarantees
+    # The check of such a level covers a queue or a log, unless the level allows it to lose messages.
+    if has_deliveries and (_implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels):
         return Durability()
-    # The rules for cells are those of the built-in data types, and may not fit a user's own specification.
-    if is_ambiguous or is_own(decisions.specification):
-        return Durability()
-    if _DELIVERY in get_data_type(decisions.datatype).guarantees:
+    if reason := _explain_inapplicable(interpretation):
+        return Durability(left_out=_leave_out(reason, levels, may_hide_violation=False))
+    if history.final is None:
+        return Durability(left_out=_leave_out("no read is marked as final", levels))
+    if has_deliveries:
         return _check_deliveries(history, decisions.datatype, levels)
-    cells = list_cells(history, decisions.datatype)
+    cells, obstacle = list_cells(history, decisions.datatype)
     if decisions.datatype == "bank" and "read-uncommitted" in levels and not _is_total_kept(cells):
         # At this level, a balance may be based on a transfer that was rolled back. So a wrong total does not
         # show that a write was lost.
@@ -152,7 +159,35 @@ def check_durability(
         orders_writes=_implies_any(levels, _WITH_ORDERED_WRITES) and not replicas_may_reorder,
         allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
     )
-    return _check_cells(history, cells, finder)
+    durability = _check_cells(history, cells, finder)
+    return durability._replace(left_out=_leave_out(obstacle, levels)) if obstacle else durability
+
+
+def _explain_inapplicable(interpretation: Interpretation) -> str:
+    """Return why a missing write would not prove a loss; empty if it would."""
+    history, decisions = interpretation.history, interpretation.decisions
+    if is_own(decisions.specification):
+        return "it needs a built-in data type"
+    if decisions.is_initial_unknown:
+        return "it needs the initial values"
+    if not history.ordered_in_time:
+        return "it needs real time"
+    if history.metadata.is_partial:
+        return "it needs all writers"
+    # The input can be read in another way, or options such as `ttl` were removed from its calls.
+    if interpretation.source.alternatives or interpretation.left_out_options:
+        return "the input is ambiguous"
+    return ""
+
+
+def _leave_out(
+    reason: str, levels: Sequence[str], *, may_hide_violation: bool = True
+) -> tuple[Omission, ...]:
+    """Return the omission of the check, unless one of the levels finds lost writes by itself."""
+    if _implies_any(levels, _FINDING_LOSSES):
+        return ()
+    remedy = "request linearizable, or remove the hint whole_final_reads"
+    return (Omission("the check for lost writes", 1, reason, remedy, may_hide_violation),)
 
 
 def _is_total_kept(accounts: Sequence[Cell]) -> bool:
@@ -180,7 +215,8 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
     due = _find_due_position(history)
     if newest is not None:  # a write is due too if a much later one is visible
         due = max(due, _find_position_before(history, newest, _SETTLE_NS))
-    if history.events and cells[0].is_sum and not finder.has_lagging_sum():
+    are_totals = all(cell.is_sum and not cell.element for cell in cells)
+    if history.events and are_totals and not finder.has_lagging_sum():
         # A sum does not show which updates it lacks. If an old +1 is lost and a recent +1 is not yet due, the
         # total looks as if only the recent one were late. But no read lagged before the first fault, so
         # lateness is not accepted as an explanation, and all updates are due.
@@ -199,12 +235,11 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
 def _check_deliveries(history: History, datatype: str, levels: Sequence[str]) -> Durability:
     """Check a queue or a log, which is durable if it delivers each message at least once.
 
-    If one of the `levels` implies that, its own check covers it. A system that promises `at-most-once` may
-    lose messages. A missing message is only a doubt if none of the operations in its witness is due.
+    A missing message is only a doubt if none of the operations in its witness is due.
     """
-    if _implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels:
-        return Durability()
     [result] = get_data_type(datatype).check_guarantees(history, [_DELIVERY], Limits())
+    if result.verdict is Verdict.UNDECIDED:
+        return Durability(left_out=_leave_out(result.covered, levels))
     if not result.anomalies:
         return Durability()
     anomaly = result.anomalies[0]

@@ -18,7 +18,8 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import NamedTuple
+from itertools import accumulate
+from typing import Final, NamedTuple
 
 from dscheck.consistency.durability.cells import UNSEEN, Access, Cell
 from dscheck.consistency.durability.timeline import Loss, Timeline, format_key
@@ -38,6 +39,18 @@ class _Source(NamedTuple):
     @property
     def is_initial(self) -> bool:
         return self.row < 0
+
+
+_INITIAL: Final = _Source(-1, -1)
+
+
+class _Sourced(NamedTuple):
+    """A read or a write, with bounds on the write whose value it has."""
+
+    row: int
+    earliest_start: int
+    """The position at which the first of the possible writes began; -1 for the initial value."""
+    latest: _Source
 
 
 class RegisterLosses:
@@ -140,7 +153,7 @@ class RegisterLosses:
                 sources[value] = min(
                     sources[value], sources[value]._replace(end=self._timeline.returned[read.row])
                 )
-        sources.setdefault(initial, _Source(-1, -1))
+        sources.setdefault(initial, _INITIAL)
         return sources
 
     def _is_replaced(
@@ -226,26 +239,41 @@ class RegisterLosses:
         """
         if cell.is_sum or cell.element:
             return
-        sources, process = self._find_sources(cell), self._timeline.history.process
-        accesses = defaultdict(list)
-        for access in (*cell.writes, *cell.reads):
-            source = sources.get(_identify(access.value))
-            if source is not None and self._timeline.returned[access.row] != NEVER:
-                accesses[int(process[access.row]) if self._is_replicated else 0].append((access.row, source))
-        for group in accesses.values():
-            group.sort(key=lambda pair: self._timeline.returned[pair[0]])
-            ends = [self._timeline.returned[row] for row, _ in group]
-            newest = [-1]  # at index i, the start of the newest write that the first i accesses show
-            for _, source in group:
-                newest.append(
-                    max(newest[-1], -1 if source.is_initial else self._timeline.invoked[source.row])
-                )
-            for row, source in group:
-                known = newest[bisect_left(ends, self._timeline.invoked[row])]
-                if source.end < known and not self._timeline.has_fault_between(
-                    known, self._timeline.returned[row]
-                ):
+        timeline, groups = self._timeline, defaultdict(list)
+        for access in self._iter_sourced(cell):
+            groups[int(timeline.history.process[access.row]) if self._is_replicated else 0].append(access)
+        for group in groups.values():
+            group.sort(key=lambda access: timeline.returned[access.row])
+            ends = [timeline.returned[access.row] for access in group]
+            # At index i, the start of the newest write that the first i accesses show.
+            newest = list(accumulate((access.earliest_start for access in group), max, initial=-1))
+            for row, _, source in group:
+                known = newest[bisect_left(ends, timeline.invoked[row])]
+                if source.end < known and not timeline.has_fault_between(known, timeline.returned[row]):
                     yield row, source
+
+    def _iter_sourced(self, cell: Cell) -> Iterator[_Sourced]:
+        """Yield the acknowledged writes and the reads. A read sees no write that began after it ended."""
+        invoked, returned = self._timeline.invoked, self._timeline.returned
+        sources, writers = self._find_sources(cell), defaultdict(list)
+        if not sources:
+            return
+        for write in cell.writes:
+            writers[_identify(write.value)].append(write.row)
+            if returned[write.row] != NEVER:
+                yield _Sourced(write.row, invoked[write.row], _Source(returned[write.row], write.row))
+        # At index i, the last to end of the first i writes of a value.
+        latest = {
+            value: list(accumulate((_Source(returned[row], row) for row in rows), max, initial=_INITIAL))
+            for value, rows in writers.items()
+        }
+        for read in cell.reads:
+            rows = writers.get(value := _identify(read.value), [])
+            count = bisect_left(rows, returned[read.row], key=invoked.__getitem__)
+            is_initial = value == _identify(cell.initial)
+            if count or is_initial:
+                source = min(latest[value][count], sources[value]) if count else _INITIAL
+                yield _Sourced(read.row, -1 if is_initial else invoked[rows[0]], source)
 
 
 def _identify(value: object) -> Hashable:

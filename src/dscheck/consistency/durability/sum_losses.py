@@ -16,7 +16,7 @@ from typing import Final
 from dscheck.common.formatting import plural
 from dscheck.consistency.durability.cells import Access, Cell
 from dscheck.consistency.durability.timeline import Loss, Timeline, format_key
-from dscheck.consistency.operation_formatting import format_transaction
+from dscheck.consistency.operation_formatting import format_transaction, format_value
 
 _MAX_BIT_STEPS: Final = 1 << 30
 """The work allowed for the subset sums of one cell. Beyond it, only the least and the greatest are used."""
@@ -33,7 +33,7 @@ def check_sum(
 ) -> Loss | None:
     """Return the loss if some of the final `reads` cannot include all the `required` updates."""
     # An update that overlaps another may then be overwritten, so it becomes optional.
-    if allows_lost_updates:
+    if allows_lost_updates and not cell.element:
         concurrent = _find_concurrent(timeline, cell.writes)
         required = [write for write in required if write.row not in concurrent]
     rows = {write.row for write in required}
@@ -47,9 +47,13 @@ def check_sum(
     if not (required and wrong):
         return None
     reader = format_transaction(timeline.history, wrong[0].row)
+    subject = format_key(cell.key, "the total")
+    if cell.element:
+        subject = (
+            f"the number of copies of {format_value(cell.element[0])} in {format_key(cell.key, 'the list')}"
+        )
     sentence = (
-        f"the final read of {reader} returned {wrong[0].value:,} for "
-        f"{format_key(cell.key, 'the total')}, but it is {expected:,} after "
+        f"the final read of {reader} returned {wrong[0].value:,} for {subject}, but it is {expected:,} after "
         f"{plural(len(required), 'acknowledged update')}"
     )
     if optional:

@@ -254,18 +254,13 @@ def interpret_result(value: Any, kind: ResultKind) -> Any:
 
 
 def is_falsifiable(history: History, specification: Specification) -> bool:
-    """Whether any successful operation observes something, rather than being an update that is always legal.
+    """Whether any successful operation observes something, unlike an update without a result.
 
     `history` must come from `normalise_results`.
-
-    If none does, no result could have shown a violation. A *blind* function is possible in every state, so a
-    call of it observes something only if it has a result.
     """
     kinds = list_result_kinds(specification)
-    blind_functions = {name for name, kind in kinds.items() if kind in _ALWAYS_SUCCESSFUL}
-    blind_functions.update(specification.blind)
-    numbers = [number for number, name in enumerate(history.functions) if name in blind_functions]
-    observes = (history.result != NIL) | ~np.isin(history.function, numbers)
+    silent = [name for name, kind in kinds.items() if kind in (*_ALWAYS_SUCCESSFUL, ResultKind.NUMBER)]
+    observes = (history.result != NIL) | ~history.calls(*silent, *specification.blind)
     return bool(((history.outcome == OK) & observes).any())
 
 

@@ -102,6 +102,7 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
                 algorithm=_ALGORITHM,
                 anomalies=anomalies,
                 warnings=() if anomaly else why_incomparable,
+                vacuous=not (anomaly or balances),
                 seconds=time.process_time() - start,
             )
         )

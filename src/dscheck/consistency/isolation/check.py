@@ -28,12 +28,14 @@ Terms:
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
+from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.bank import BANK_LEVELS
 from dscheck.consistency.definitions.implications import implies
@@ -52,6 +54,7 @@ from dscheck.consistency.isolation.lost_writes import add_lost_writes
 from dscheck.consistency.isolation.registers import unordered
 from dscheck.consistency.isolation.registers.facts import TransactionFacts, extract_facts
 from dscheck.consistency.isolation.registers.sets_and_predicates import ReducedHistory, reduce_to_registers
+from dscheck.consistency.isolation.search_budget import SearchBudget
 from dscheck.consistency.isolation.transactions import (
     LIST_KINDS,
     REGISTER_KINDS,
@@ -76,24 +79,32 @@ _DEFAULT_SEARCH_SECONDS: Final = 60.0
 
 
 def check(
-    history: History, levels: Sequence[str] | None = None, limits: Limits | None = None
+    history: History,
+    levels: Sequence[str] | None = None,
+    limits: Limits | None = None,
+    *,
+    are_requested: bool = True,
 ) -> list[LevelResult]:
     """Check the given isolation levels, or all of them.
+
+    Unless they `are_requested`, the searches get little time once a level is violated.
 
     `add_lost_writes` changes no verdict: a violated level also lists the writes that the final reads lack.
 
     Raises:
         DscheckError: A level is unknown, or the history has no supported transactions.
     """
-    return add_lost_writes(history, _check_levels(history, levels, limits))
+    return add_lost_writes(history, _check_levels(history, levels, limits, are_requested))
 
 
-def _check_levels(history: History, levels: Sequence[str] | None, limits: Limits | None) -> list[LevelResult]:
+def _check_levels(
+    history: History, levels: Sequence[str] | None, limits: Limits | None, are_requested: bool = True
+) -> list[LevelResult]:
     is_bank = bank.is_bank(history)
     requested = _resolve_levels(history, levels, is_bank=is_bank)
     if is_bank:
         return bank.check_levels(history, None if levels is None else requested, limits or Limits())
-    budget = Budget(limits or Limits())
+    budget = SearchBudget(limits or Limits())
     if mixed_objects.is_mixed(history):
         return _check_mixed(history, requested, budget)
     reduced = reduce_to_registers(history)
@@ -121,6 +132,8 @@ def _check_levels(history: History, levels: Sequence[str] | None, limits: Limits
                 level_results = _check_registers(reduced, other_levels, budget)
             for result in level_results:  # one at a time, so that a limit loses none
                 results[result.level] = result
+                if result.verdict is Verdict.VIOLATED and not are_requested:
+                    budget.settle()
     except (TimeoutError, MemoryError) as error:
         abort_reason = REASON_BY_ERROR[type(error)]
     except KeyboardInterrupt as error:  # keep the results so far
@@ -128,7 +141,9 @@ def _check_levels(history: History, levels: Sequence[str] | None, limits: Limits
     # The reduction makes each delete a write of nil, so a read of nil has several possible writers, and some
     # levels may be undecided. A direct search for a serial order of the transactions may decide them.
     if DELETE in get_micro_kinds(history) and not abort_reason:
-        results = mixed_objects.decide_by_serial_order(history, results, budget)
+        with suppress(TimeoutError):
+            if allotted := budget.allot():
+                results = mixed_objects.decide_by_serial_order(history, results, Budget(allotted))
     # This changes only explanations: it adds a note if an anomaly involves a value that an aborted
     # transaction wrote too.
     failed = FailedWrites(history)
@@ -185,7 +200,7 @@ def _check_timestamped(
 
 
 def _check_lists(
-    history: History, levels: Sequence[str], budget: Budget, lost_initial: Sequence[Anomaly]
+    history: History, levels: Sequence[str], budget: SearchBudget, lost_initial: Sequence[Anomaly]
 ) -> Iterator[LevelResult]:
     """Check lists with the dependency graph, or by a search if the unknown part of the order matters.
 
@@ -202,12 +217,14 @@ def _check_lists(
     )
     for name in levels:
         if graph.depends_on_order(name):
-            yield check_unordered(transactions, name, budget.require_remaining())
+            yield _search_level(transactions, name, budget)
         else:
             yield graph.check_level(name)
 
 
-def _check_registers(reduced: ReducedHistory, levels: Sequence[str], budget: Budget) -> Iterator[LevelResult]:
+def _check_registers(
+    reduced: ReducedHistory, levels: Sequence[str], budget: SearchBudget
+) -> Iterator[LevelResult]:
     """Check a history of registers.
 
     A predicate read counts as a read of the keys that it did not match, too: these are its *unmatched reads*.
@@ -224,7 +241,7 @@ def _check_registers(reduced: ReducedHistory, levels: Sequence[str], budget: Bud
 
 
 def _check_graph_then_search(
-    reduced: ReducedHistory, levels: Sequence[str], budget: Budget
+    reduced: ReducedHistory, levels: Sequence[str], budget: SearchBudget
 ) -> Iterator[LevelResult]:
     """Check with the dependency graph of the known version order, then search for the remaining levels."""
     transactions = extract_facts(reduced.history, reduced.positions, is_set=reduced.is_set)
@@ -264,7 +281,7 @@ def _check_graph_then_search(
 
 
 def _search_levels(
-    history: History, transactions: TransactionFacts, names: Sequence[str], budget: Budget
+    history: History, transactions: TransactionFacts, names: Sequence[str], budget: SearchBudget
 ) -> Iterator[LevelResult]:
     """Search for version orders, strongest level first: a level that holds implies the weaker ones."""
     satisfied: list[LevelResult] = []
@@ -282,12 +299,22 @@ def _search_levels(
             yield replace(stronger, level=name, implied_by=None if name == stronger.level else stronger.level)
             continue
         start = budget.elapsed()
-        level_result = check_unordered(transactions, name, budget.require_remaining(max_seconds))
+        level_result = _search_level(transactions, name, budget, max_seconds)
         if level_result.verdict is Verdict.HOLDS:
             satisfied.append(level_result)
         if max_seconds is not None and budget.elapsed() - start > max_seconds:
             max_seconds = _DEFAULT_SEARCH_SECONDS / 10  # the remaining levels are likely to time out too
         yield level_result
+
+
+def _search_level(
+    transactions: TransactionFacts, name: str, budget: SearchBudget, max_seconds: float | None = None
+) -> LevelResult:
+    if LEVELS[name].base not in unordered.SEARCHED:
+        return check_unordered(transactions, name, budget.require_remaining(max_seconds))
+    if (limits := budget.allot(max_seconds)) is None:
+        return mark_unchecked(name, f"it needs more time, so request it with {format_option('consistency')}")
+    return check_unordered(transactions, name, limits)
 
 
 def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -> LevelResult:
@@ -305,5 +332,6 @@ def check_unordered(transactions: TransactionFacts, name: str, limits: Limits) -
     ):
         (result,) = timestamps.check_levels(transactions.history, [timestamped_level], limits)
         if result.verdict is Verdict.HOLDS:
-            return replace(result, level=name, implied_by=timestamped_level)
+            is_vacuous = not transactions.read_count
+            return replace(result, level=name, implied_by=timestamped_level, vacuous=is_vacuous)
     return unordered.check_levels(transactions, [name], limits)[0]

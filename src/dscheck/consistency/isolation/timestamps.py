@@ -175,6 +175,9 @@ def _check_level(history: History, level: str) -> LevelResult:
         algorithm=_ALGORITHM,
         anomalies=anomalies,
         warnings=tuple(reasons),
+        # Without reads, only conflicts between writers, or their order in a session or in time, can be wrong.
+        vacuous=not (reads or anomalies or reasons)
+        and (transactions < 2 or level == "timestamped-serializable"),
         seconds=time.process_time() - start,
     )
 

@@ -36,8 +36,14 @@ from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
-from dscheck.consistency.level_result import MISSING_PARTS_REASON, LevelResult, undecided_if_violated
+from dscheck.consistency.level_result import (
+    MISSING_PARTS_REASON,
+    LevelResult,
+    mark_untested,
+    undecided_if_violated,
+)
 from dscheck.consistency.linearizability import positions, prelude, realtime, sequential
+from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION, explain_unfalsifiable
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.history import History
@@ -98,16 +104,25 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
     positions.validate_positions(history)
     # `data_type` has the special checks of a built-in specification. A user's subclass gets none of them.
     budget, data_type = Budget(limits), get_exact_type(specification)
+    is_initial_unknown = interpretation.decisions.is_initial_unknown
 
     def run(reading: History) -> LevelResult:
         """Check the history, or a copy in which some results have another meaning."""
-        is_initial_unknown = interpretation.decisions.is_initial_unknown
         # A data type may have a checker of its own for this level.
         own_result = data_type.check_order(
             reading, specification, level, budget, is_initial_unknown=is_initial_unknown
         )
         if own_result is not None:
             return own_result
+        checked = search(reading)
+        if checked.verdict is not Verdict.HOLDS:
+            return checked
+        reason = explain_unfalsifiable(reading, specification)
+        if reason == NO_OBSERVATION:
+            checked = replace(checked, warnings=(*checked.warnings, reason))
+        return mark_untested(checked, reason)
+
+    def search(reading: History) -> LevelResult:
         if not is_initial_unknown:
             return _run_checker(reading, specification, level, budget.remaining())
         # The *prelude* is a set of writes before the history, one for each candidate for an initial value.

@@ -19,7 +19,6 @@ Terms:
   search numbers its own keys from 0: `search.operations.keys` has the code for each *number*.
 * The `TransitionTable` has the data type's sequential specification, and caches its steps.
 * A *witness* is a small set of operations that shows a violation, with its explanation.
-* A result is *vacuous* if no recorded result could have violated the specification.
 """
 
 from __future__ import annotations
@@ -36,7 +35,6 @@ from dscheck.common.formatting import plural, with_article
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
-from dscheck.consistency.interpretation.acknowledgements import is_falsifiable
 from dscheck.consistency.interpretation.locks import suggest_reentrant_lock
 from dscheck.consistency.level_result import ABORT_EXCEPTIONS, Anomaly, LevelResult, Witness
 from dscheck.consistency.linearizability import positions, recording_mistakes, witness
@@ -58,7 +56,6 @@ _STOP_REASONS: Final = {
     "known": "further search would not change the verdict",
     "width": "one object has more concurrent operations than the search's limit of 16,384",
 }
-VACUOUS_WARNING: Final = "no operation returned a result that could violate the specification"
 SEARCH_ALGORITHM: Final = "search over configurations (Wing and Gong 1993, Lowe 2017), key by key"
 _TIES: Final = "several processes invoked an operation at the instant their previous one completed"
 
@@ -148,7 +145,6 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
         violations += [_Violation(search.operations.keys[number], row) for number, row in report.violated]
     key_count = len(decided) + (0 if search is None else len(search.operations.keys))
     verdict = Verdict.UNDECIDED if undecided or is_out_of_time else Verdict.HOLDS
-    is_vacuous = not violations and not is_falsifiable(history, table.specification)
     measures = {"keys": key_count, "broken keys": len(violations)}
     if report is not None:
         measures |= {"steps": report.step_count, "peak": report.peak}
@@ -158,8 +154,6 @@ def _check_by_positions(history: History, table: TransitionTable, budget: Budget
         covered=_describe_coverage(history, key_count, search, report, is_out_of_time),
         algorithm=_describe_algorithm(table.specification.name, len(decided), key_count - len(decided)),
         anomalies=_build_anomalies(history, table, search, violations, budget),
-        warnings=(VACUOUS_WARNING,) if is_vacuous else (),
-        vacuous=is_vacuous,
         interrupted=report is not None and report.stop == "interrupted" and not violations,
         out_of_memory=report is not None and report.stop == "memory" and bool(undecided),
         measures=measures,

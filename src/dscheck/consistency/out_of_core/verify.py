@@ -47,7 +47,7 @@ from dscheck.consistency.level_result import (
     describe_abort,
 )
 from dscheck.consistency.levels import resolve
-from dscheck.consistency.linearizability.realtime import VACUOUS_WARNING
+from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION
 from dscheck.consistency.out_of_core.plan import IN_MEMORY_FIX, LEVEL, PartitionPlan
 from dscheck.consistency.out_of_core.worker import PartitionResult, PartitionTask, check_partition
 from dscheck.consistency.replication import availability
@@ -269,10 +269,10 @@ class _Aggregator:
             covered += f"; {violated:,} keys have violations"
         # The warning of a vacuous check applies to the history only if all partitions are vacuous.
         distinct = dict.fromkeys(text for result in results for text in result.warnings)
-        warnings = [text for text in distinct if text != VACUOUS_WARNING][:_MAX_WARNINGS]
+        warnings = [text for text in distinct if text != NO_OBSERVATION][:_MAX_WARNINGS]
         vacuous = not reasons and all(result.vacuous for result in results)
         if vacuous:
-            warnings.append(VACUOUS_WARNING)
+            warnings.append(NO_OBSERVATION)
         algorithm = "none"
         if results:
             algorithm = f"partitioned by key (Herlihy and Wing 1990); first partition: {results[0].algorithm}"
@@ -286,6 +286,7 @@ class _Aggregator:
             anomalies=self.first_violation.level_result.anomalies if self.first_violation else (),
             warnings=tuple(warnings),
             vacuous=vacuous,
+            untested_reason=results[0].untested_reason if vacuous and results else "",
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},
             question="" if self.first_violation else question,

@@ -82,6 +82,12 @@ class GrowOnlySet:
         """Whether a read returned an element that some operation tried to add."""
         return not self.get_elements(read).isdisjoint(self._first_adds)
 
+    @property
+    def has_ordered_adds(self) -> bool:
+        """Whether some add began after another was acknowledged."""
+        invoked, returned = self.history.invoked, self.history.returned
+        return bool(self._acknowledged) and bool(returned[self._acknowledged[0]] < invoked[self._adds].max())
+
     @cached_property
     def _known_from(self) -> dict[int, int]:
         """For each known element, the first operation to complete that shows it to be in the set.
@@ -206,6 +212,8 @@ def check_loss(sets: Sequence[GrowOnlySet]) -> Finding:
 def check_prefixes(sets: Sequence[GrowOnlySet]) -> Finding:
     """Check that a read with an element b has all elements that were acknowledged before add(b) began."""
     is_tested = any(each_set.has_added_element(read) for each_set in sets for read in each_set.reads)
+    if is_tested and not any(each_set.has_ordered_adds for each_set in sets):
+        return Finding(inconclusive="no add began after another was acknowledged")
     occurrences = (occurrence for each_set in sets for occurrence in each_set.find_reversals())
     return _summarise(sets, occurrences, None if is_tested else "no read returned an added element")
 

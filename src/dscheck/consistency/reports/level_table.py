@@ -33,7 +33,7 @@ from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions import databases
 from dscheck.consistency.definitions.isolation_levels import BASES, LEVELS, Order, get_level_name
-from dscheck.consistency.level_result import LevelResult, format_untested
+from dscheck.consistency.level_result import NOT_FALSIFIABLE, LevelResult, format_untested
 from dscheck.consistency.levels import MEASURING_LEVELS
 from dscheck.consistency.sessions.registers.staleness import format_measures
 from dscheck.histories.errors import shorten_words
@@ -73,13 +73,14 @@ def describe_coverage(result: LevelResult) -> str:
     """Say how much was checked, or why the level was not tested."""
     if get_status(result) != NOT_TESTED:
         return result.covered
-    return result.untested_reason or "nothing in this history could violate it"
+    return result.untested_reason or NOT_FALSIFIABLE
 
 
 def list_warnings(results: Sequence[LevelResult]) -> list[str]:
     """Return the distinct warnings, except those that repeat the status "not tested"."""
-    untested = (result for result in results if get_status(result) == NOT_TESTED)
+    untested = [result for result in results if get_status(result) == NOT_TESTED]
     repeats = {format_untested(result.level, result.untested_reason) for result in untested}
+    repeats |= {result.untested_reason for result in untested}
     warnings = dict.fromkeys(text for result in results for text in result.warnings)
     return [text for text in warnings if text not in repeats]
 

@@ -96,6 +96,7 @@ class Simulation(Outcome):
             return f"run {failure.seed} {failure.phrase}; {size}, and {repeats}"
         passed = f"no violation in {plural(self.runs, 'run')}"
         if self.verdict is Verdict.HOLDS:
+            passed = self.account.qualify(passed)
             return f"{passed}; {len(self.undecided):,} more undecided" if self.undecided else passed
         if self.stop:
             return f"the simulation is undecided: {STOP_REASONS[self.stop]}, with {passed}"

@@ -177,7 +177,7 @@ class ParsedCall:
         range                       ("a",)                {"entries": [{"key": "a"}]}
         """
         what = f"the result of {function}"
-        result = self._parse_map(what, _expand_result(function, given), (*_RESULTS[function], "revision"))
+        result = self._parse_map(what, expand_result(function, given), (*_RESULTS[function], "revision"))
         if problem := _find_contradiction(function, argument, result):
             raise DscheckError(f"{what} {problem}")
         if function == "get":
@@ -232,7 +232,7 @@ def _is_success_unknown(result: Any) -> bool:
     return isinstance(result, dict | Fields) and _require_map("", result) == {"succeeded": "unknown"}
 
 
-def _expand_result(function: str, result: Any) -> Any:
+def expand_result(function: str, result: Any) -> Any:
     """Turn a short form, such as `True` or a count of deleted keys, into a map."""
     match function, result:
         case "get", _:

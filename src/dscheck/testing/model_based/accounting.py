@@ -204,13 +204,19 @@ def _find_untested(comparison: Comparison) -> Iterator[Doubt]:
     """Yield the reason, if any, why the test could hardly have found a mismatch."""
     if not comparison.counts["step"]:
         yield Doubt(
-            "no step was taken", "no action of the model is enabled at the start, or no step is allowed"
+            "no step was taken",
+            "no action of the model is enabled at the start, or no step is allowed",
+            is_vacuity=True,
         )
     elif not comparison.counts["comparison"]:
-        yield Doubt("nothing was compared", "let the adapter's state have some of the model's variables")
+        yield Doubt(
+            "nothing was compared",
+            "let the adapter's state have some of the model's variables",
+            is_vacuity=True,
+        )
     elif not comparison.has_seen_change:
         remedy = "let the adapter's state have variables that the model's steps change"
-        yield Doubt("nothing that was compared ever changed", remedy)
+        yield Doubt("nothing that was compared ever changed", remedy, is_vacuity=True)
 
 
 def _advise_more_budget() -> str:

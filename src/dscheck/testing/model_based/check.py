@@ -85,7 +85,9 @@ def check_conformance(
     walker.system.audit_precision((), walker.paths.run_count, Budget(Limits()))
     account += Account(assumptions=tuple(walker.system.list_assumptions()), warnings=tuple(driver.finish()))
     verdict, model = account.verdict(complete=True), walker.model
-    headline = f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
+    headline = account.qualify(
+        f"{driver.name} conforms to {model} in {plural(comparison.counts['run'], 'run')}"
+    )
     if verdict is not Verdict.HOLDS:
         headline = f"whether {driver.name} conforms to {model} is undecided: {account.obstacle}"
     return Conformance(

@@ -128,7 +128,7 @@ def _list_doubts(attempt: Attempt, goal: Snapshot | None) -> Iterator[Doubt]:
     """Yield the reasons why a log that fits may prove nothing."""
     if not attempt.interpreter.taken:
         remedy = "check that the mapping returns readings with an action or a received message"
-        yield Doubt("the log shows no step of the model", remedy)
+        yield Doubt("the log shows no step of the model", remedy, is_vacuity=True)
     # The order of the events is doubtful if the logs' time stamps have different units, or if it depends on
     # an unknown time zone. The zone does not matter if vector clocks give the order.
     if attempt.reader.unit_conflict:

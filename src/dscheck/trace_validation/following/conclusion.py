@@ -112,7 +112,9 @@ class Conclusion:
         # An advisory property is one whose failure is reported, but does not decide the verdict. The headline
         # names those that failed as exceptions.
         scope += format_exceptions(self._request.failed_advisory)
-        headline = f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
+        headline = account.qualify(
+            f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
+        )
         if verdict is not Verdict.HOLDS:
             headline = f"{self._subject}: undecided, because {account.obstacle}"
         # A limit can stop a search that has a goal only while it collects further goals for `until`.

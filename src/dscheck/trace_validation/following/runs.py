@@ -28,7 +28,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from dscheck.checker.search.omissions import format_exceptions
-from dscheck.common.account import Account, Doubt, Exercise, Omission
+from dscheck.common.account import Account, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import plural
 from dscheck.common.option_names import format_option
@@ -155,7 +155,7 @@ def _combine_runs(
             *(exercise for exercise in worst.account.exercised if exercise.unit != "event"),
         ),
         assumptions=_merge_assumptions(runs, guesses_summary),
-        untested=tuple(Doubt(f"{worst.run}: {doubt.reason}", doubt.remedy) for doubt in doubts),
+        untested=tuple(replace(doubt, reason=f"{worst.run}: {doubt.reason}") for doubt in doubts),
         warnings=_limit([f"{run.run}: {text}" for run in runs for text in run.account.warnings]),
         allow_vacuous=worst.account.allow_vacuous,
         strict=worst.account.strict,
@@ -172,6 +172,7 @@ def _combine_runs(
         headline = (
             f"all {count:,} runs fit {worst.model}" if count > 1 else f"the only run fits {worst.model}"
         ) + format_exceptions(failed_advisory)
+        headline = account.qualify(headline)
     else:
         headline = f"the runs are undecided, because {account.obstacle}"
     reasons = []

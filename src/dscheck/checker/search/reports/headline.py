@@ -45,7 +45,9 @@ def format_headline(result: SearchOutcome) -> str:
         case Verdict.HOLDS if result.undecided_by_depth:
             return f"{result.model}: safety holds{format_scope(result)}{_format_exceptions(result)}"
         case Verdict.HOLDS:
-            return f"{result.model} holds{format_scope(result)}{_format_exceptions(result)}"
+            return result.account.qualify(
+                f"{result.model} holds{format_scope(result)}{_format_exceptions(result)}"
+            )
         case Verdict.UNDECIDED if result.stopped_in_setup:
             return f"{result.model} is undecided: {STOP_REASONS[result.stop]} before its setup finished"
         case Verdict.UNDECIDED if result.pruned and not result.states:

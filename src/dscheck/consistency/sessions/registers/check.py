@@ -168,6 +168,7 @@ def _combine_preset_results(
         (result for result in results if result.verdict is Verdict.UNDECIDED), part_results[0]
     )
     anomalies = tuple(anomaly for result in part_results for anomaly in result.anomalies)
+    is_vacuous = all(result.vacuous for result in part_results)
     return LevelResult(
         level=str(preset),
         verdict=verdict,
@@ -175,7 +176,8 @@ def _combine_preset_results(
         algorithm="; ".join(dict.fromkeys(result.algorithm for result in results)),
         anomalies=anomalies or (joint.anomalies if joint else ()),
         warnings=tuple(dict.fromkeys(text for result in results for text in result.warnings)),
-        vacuous=all(result.vacuous for result in part_results),
+        vacuous=is_vacuous,
+        untested_reason=part_results[0].untested_reason if is_vacuous else "",
         interrupted=any(result.interrupted for result in results),
         measures={name: value for result in part_results for name, value in result.measures.items()},
         seconds=sum(result.seconds for result in results),

@@ -24,7 +24,6 @@ Further terms:
   integer codes.
 * A row is *indeterminate* if its outcome is unknown, as after a timeout. Its writes have the flag PENDING.
 * A *thin-air* read returned a value that was never written.
-* A verdict is *vacuous* if the recorded operations could not have violated the level.
 """
 
 from __future__ import annotations
@@ -36,6 +35,8 @@ import numpy as np
 
 from dscheck import _engine
 from dscheck.common.formatting import plural
+from dscheck.consistency.definitions.bounds import BoundedLevel
+from dscheck.consistency.definitions.register_functions import CAS
 from dscheck.consistency.level_result import format_untested
 from dscheck.consistency.sessions.accesses import (
     PENDING,
@@ -47,6 +48,7 @@ from dscheck.consistency.sessions.accesses import (
 from dscheck.consistency.sessions.explanations import AccessExplainer
 from dscheck.consistency.sessions.intervals import AccessTimes
 from dscheck.consistency.sessions.registers import contradictions
+from dscheck.consistency.sessions.untested import AccessPattern
 from dscheck.histories.history import FAIL, READ, History
 
 
@@ -201,21 +203,17 @@ class PossibleWorlds:
         is_failed = np.repeat(failed, np.diff(micro.offsets))
         return bool((is_failed & (micro.key == key) & (micro.value == value) & (micro.kind != READ)).any())
 
-    def list_warnings(self, level: str, *, is_violated: bool = False) -> tuple[str, ...]:
-        """List the reasons why a verdict is weaker than it looks. A violation is never vacuous."""
+    def list_warnings(self, level: BoundedLevel, *, is_violated: bool = False) -> tuple[str, ...]:
+        """List the reasons why a verdict is weaker than it looks."""
         counts, warnings = self.counts, []
-        is_vacuous = not (is_violated or self.has_ambiguous_reads or len(self.thin_air))
         if counts["reads"] and counts["writes"]:
             written = np.unique(self.accesses.columns["key"][self.accesses.columns["write"] != 0])
             if unwritten := counts["keys"] - len(written):
                 warnings.append(f"no write was recorded for {unwritten:,} of {plural(counts['keys'], 'key')}")
-        elif is_vacuous:
-            verb = "written" if counts["reads"] else "read"
-            warnings.append(f"nothing was {verb}, so no violation was possible")
         if counts["sessions"] == 1:
             warnings.append("the history has only one process, so no anomaly between processes was possible")
         if not is_violated and (reason := self.explain_untested(level)):
-            warnings.append(format_untested(level, reason))
+            warnings.append(format_untested(str(level), reason))
         ambiguous_reads = len(self.ambiguous) - self.accesses.failed_comparisons
         if count := len(self.thin_air):
             warnings.append(f"{plural(count, 'read')} returned a value that was never written")
@@ -229,20 +227,20 @@ class PossibleWorlds:
             warnings.append(f"{plural(count, 'key')} with a contradictory version order")
         return tuple(warnings)
 
-    def is_vacuous(self, level: str) -> bool:
-        """Whether the recorded operations could not have violated the level."""
-        counts = self.counts
-        if not (counts["reads"] or self.has_ambiguous_reads or len(self.thin_air)) or not counts["writes"]:
-            return True
-        return bool(self.explain_untested(level))
-
-    def explain_untested(self, level: str) -> str:
-        """Return what the history lacks to test this level in particular; empty if it lacks nothing."""
-        if level == "monotonic-writes" and not self.counts["evidence"]:
+    def explain_untested(self, level: BoundedLevel) -> str:
+        """Return what the history lacks to test this level; empty if it lacks nothing."""
+        if level.name == "monotonic-writes" and not self.counts["evidence"]:
             return "the history does not show the order of writes"
-        if level == "consistent-prefix" and not self._has_multi_read_transaction:
+        if level.name == "consistent-prefix" and not self._has_multi_read_transaction:
             return "no operation read two keys"
-        return ""
+        return self._pattern.explain_untested(level)
+
+    @cached_property
+    def _pattern(self) -> AccessPattern:
+        columns, history = self.accesses.columns, self.accesses.history
+        row, key = (columns[name].astype(np.int64) for name in ("row", "key"))
+        shows_order = self.accesses.has_lists or bool(self.counts["evidence"]) or history.calls(CAS).any()
+        return AccessPattern.select(history, row, key, columns["write"] != 0, shows_order=bool(shows_order))
 
     @cached_property
     def _has_multi_read_transaction(self) -> bool:

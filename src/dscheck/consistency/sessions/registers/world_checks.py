@@ -28,6 +28,7 @@ from dscheck.consistency.level_result import (
     Anomaly,
     Finding,
     LevelResult,
+    mark_untested,
 )
 from dscheck.consistency.linearizability.recording_mistakes import suggest_cause
 from dscheck.consistency.operation_formatting import format_never_written
@@ -69,18 +70,17 @@ def check_in_worlds(
     counts = worlds.counts
     covered = f"{plural(counts['reads'], 'read')} and {plural(counts['writes'], 'write')}"
     scope = f"of {plural(counts['keys'], 'key')} in {plural(counts['sessions'], 'session')}"
-    return LevelResult(
+    result = LevelResult(
         level=str(level),
         verdict=verdict,
         covered=f"{covered} {scope}" + (f"; {reason}" if reason else ""),
         algorithm=checker.algorithm,
         anomalies=anomalies,
-        warnings=worlds.list_warnings(level.name, is_violated=is_violated),
-        vacuous=not is_violated and worlds.is_vacuous(level.name),
-        untested_reason="" if is_violated else worlds.explain_untested(str(level)),
+        warnings=worlds.list_warnings(level, is_violated=is_violated),
         measures=measures,
         seconds=time.perf_counter() - start,
     )
+    return mark_untested(result, worlds.explain_untested(level))
 
 
 def _run_in_worlds(

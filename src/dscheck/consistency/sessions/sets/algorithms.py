@@ -42,6 +42,7 @@ from dscheck.consistency.sessions.sets.extraction import extract_changes, extrac
 from dscheck.consistency.sessions.sets.staleness import Inversion, InversionFinder, select_worst
 from dscheck.consistency.sessions.sets.visibility import GUARANTEES_BY_LEVEL, RequiredVisibility, Violation
 from dscheck.consistency.sessions.sets.witnesses import WitnessBuilder
+from dscheck.consistency.sessions.untested import AccessPattern
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.values import NIL
 
@@ -86,6 +87,13 @@ class SetHistory:
     def impossible_reads(self) -> tuple[SetRead, ...]:
         """The reads that match no possible state of the set."""
         return tuple(read for read in self.reads if read.observation.impossibility)
+
+    @cached_property
+    def pattern(self) -> AccessPattern:
+        history = self.changes.history
+        rows = np.array([*(read.row for read in self.reads), *self.changes.rows], np.int64)
+        is_write = np.arange(len(rows)) >= len(self.reads)
+        return AccessPattern.select(history, rows, history.key[rows], is_write, shows_order=True)
 
     @cached_property
     def formatter(self) -> SetFormatter:

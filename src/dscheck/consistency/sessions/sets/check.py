@@ -37,6 +37,7 @@ from dscheck.consistency.level_result import (
     Witness,
     describe_abort,
     mark_unchecked,
+    mark_untested,
     merge_accounts,
 )
 from dscheck.consistency.sessions import by_linearizability
@@ -145,20 +146,17 @@ def _check_level(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Level
         verdict = Verdict.UNDECIDED
         reason = "elements were removed, and this level is not checked for removals"
     read_count, change_count = len(sets.reads), len(sets.changes.rows)
-    is_vacuous = not (read_count and change_count)
-    warning = f"nothing was {'added' if read_count else 'read'}, so no violation was possible"
-    return LevelResult(
+    result = LevelResult(
         level=str(level),
         verdict=verdict,
         covered=f"{plural(read_count, 'read')} and {plural(change_count, 'change')} in "
         f"{plural(len(sets.changes.sessions), 'session')}" + (f"; {reason}" if reason else ""),
         algorithm=algorithm,
         anomalies=anomalies,
-        warnings=(warning,) if is_vacuous and not anomalies else (),
-        vacuous=is_vacuous and not anomalies,
         measures=finding.measures,
         seconds=time.perf_counter() - start,
     )
+    return mark_untested(result, sets.pattern.explain_untested(level, is_set=True))
 
 
 def _apply_impossible_reads(

@@ -1,0 +1,115 @@
+"""Find the session guarantees and staleness bounds that no client of a history could have violated.
+
+    ann: write(1); write(2)
+    bob: read() -> nil
+
+Whichever value bob reads, this satisfies read-your-writes, since no client reads after its own write. Each
+rule here is a necessary condition for a violation, given that reads return values that were written.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final
+
+import numpy as np
+
+from dscheck.common.formatting import plural
+from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
+from dscheck.consistency.groups import Rows, number_groups, reduce_groups
+from dscheck.histories.history import OK, History
+from dscheck.histories.values import Codes
+
+_CAUSAL_LEVELS: Final = ("pram", "causal-consistency", "causal-convergence", "causal-memory")
+_SAMPLE: Final = 2_000
+"""The number of accesses that are examined first. They usually test a level already."""
+
+
+@dataclass(frozen=True)
+class AccessPattern:
+    """The reads and writes of a history, without their values. Each array has an entry for each access."""
+
+    history: History
+    row: Codes
+    key: Codes
+    is_write: Rows
+    shows_order: bool
+    """Whether results can show the order of writes, as those of lists and compare-and-sets do."""
+
+    @classmethod
+    def select(
+        cls, history: History, row: Codes, key: Codes, is_write: Rows, *, shows_order: bool
+    ) -> AccessPattern:
+        """Keep the accesses of the keys that are written. Those of one row must be in their order."""
+        kept = np.flatnonzero(np.isin(key, key[is_write]))
+        kept = kept[np.argsort(history.invoked[row[kept]], kind="stable")]
+        return cls(history, row[kept], key[kept], is_write[kept], shows_order)
+
+    def explain_untested(self, level: BoundedLevel, *, is_set: bool = False) -> str:
+        """Return what the history lacks to test a level; empty if it may lack nothing."""
+        if len(self.row) > _SAMPLE and not self._sample.explain_untested(level, is_set=is_set):
+            return ""
+        writes, reads = self.is_write, ~self.is_write
+        if not reads.any():
+            return "no key was both written and read"
+        match level.name:
+            case "read-your-writes":
+                acknowledged = writes & (self.history.outcome[self.row] == OK)
+                if not _precedes(acknowledged, reads, self._process_and_key):
+                    return "no client read a key after its own write"
+            case "monotonic-reads" if not _precedes(reads, reads, self._process_and_key):
+                return "no client read a written key twice"
+            case "monotonic-writes" if not _precedes(writes, writes, self._process_and_key):
+                return "no client wrote a key twice"
+            case "writes-follow-reads" if not _precedes(reads, writes, self._process):
+                return "no client wrote after reading a written key"
+            case "consistent-prefix" if is_set and not _precedes(writes, writes, self.key):
+                return "no set was changed twice"
+            case "bounded-staleness" if not (self.shows_order and _precedes(reads, reads, self.key)):
+                return self._explain_loose_bounds(level)
+            case name if name in _CAUSAL_LEVELS:
+                # One read of a set can show a client's later change without its earlier one.
+                pairs = [(reads | writes, reads), (reads | writes if is_set else reads, writes)]
+                if not any(_precedes(earlier, later, self._process) for earlier, later in pairs):
+                    return "no client made a read and a second call on written keys"
+        return ""
+
+    def _explain_loose_bounds(self, level: BoundedLevel) -> str:
+        """Return why no read could have exceeded the bounds of staleness; empty if one could."""
+        reasons, reads = [], ~self.is_write
+        if level.versions is not None:
+            key = number_groups(self.key)
+            if np.bincount(key[self.is_write])[key[reads]].max() >= level.versions:
+                return ""
+            reasons.append(f"no key that was read has {plural(level.versions, 'write')}")
+        if level.time is not None:
+            times = self.history.invoke_time
+            if not level.time or times is None:
+                return ""
+            starts, key = times[self.row], number_groups(self.key)
+            first_write = reduce_groups(np.minimum, starts[self.is_write], key[self.is_write], at=key)
+            if (starts - first_write)[reads].max() >= level.time:
+                return ""
+            reasons.append(f"no read began {format_span(level.time)} after a write of its key")
+        return ", and ".join(reasons)
+
+    @cached_property
+    def _sample(self) -> AccessPattern:
+        row, key, is_write = self.row[:_SAMPLE], self.key[:_SAMPLE], self.is_write[:_SAMPLE]
+        return AccessPattern.select(self.history, row, key, is_write, shows_order=self.shows_order)
+
+    @cached_property
+    def _process(self) -> Codes:
+        return self.history.process[self.row]
+
+    @cached_property
+    def _process_and_key(self) -> Codes:
+        return number_groups(self._process, self.key)
+
+
+def _precedes(earlier: Rows, later: Rows, groups: Codes) -> bool:
+    """Return whether some group has an access of the first kind before one of the second."""
+    positions, groups = np.arange(len(groups)), number_groups(groups)
+    first = reduce_groups(np.minimum, positions[earlier], groups[earlier], at=groups[later])
+    return bool((first < positions[later]).any())
