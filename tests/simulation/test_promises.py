@@ -200,6 +200,13 @@ def test_poll_may_return_any_prefix(sizes: list[int]) -> None:
     assert check.verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
+def test_committed_offsets_may_be_stale() -> None:
+    random = Random(0)
+    flaw = change_reply("list_committed_offsets", lambda *_: random.choice([{}, {"offsets": None}]))
+    assert next(check_runs("kafka", flaw, 1)).verdict is Verdict.HOLDS
+
+
 def test_only_new_plans_poll_from_the_newest_record() -> None:
     flaw = change_polls(stall_at_newest)
     assert next(check_runs("kafka", flaw, 1)).signature == {"lost-write"}
