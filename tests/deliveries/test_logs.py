@@ -180,7 +180,7 @@ def test_records_that_were_polled_without_offsets_prove_no_order(values: str, at
 def test_session_ordered_says_if_it_compared_nothing(operations: Any, is_vacuous: bool) -> None:
     result = verify(build_sequential(*operations), consistency=["session-ordered"])
     assert result.level_result("session-ordered").vacuous is is_vacuous
-    assert ("not tested" in str(result)) is is_vacuous
+    assert ("nothing was tested" in str(result)) is is_vacuous
 
 
 def test_assign_and_subscribe_reset_the_position() -> None:

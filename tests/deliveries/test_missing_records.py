@@ -137,6 +137,11 @@ def test_lossless_without_the_offsets_of_polls(script: str, verdict: Verdict) ->
     assert check(script, "lossless") is verdict
 
 
+def test_lossless_is_not_tested_without_an_acknowledged_send() -> None:
+    assert check("p:a? c:[a]", "lossless") is UNDECIDED
+    assert verify(build("p:a? c:[a]"), consistency=["lossless"], allow_vacuous=True).verdict is HOLDS
+
+
 def test_lossless_is_violated_if_the_final_reads_lack_the_last_record() -> None:
     history = build(f"{SENT} c:[ab] c:[]")
     history = replace(history, final=np.arange(5) >= 3, hints={"whole_final_polls": True})

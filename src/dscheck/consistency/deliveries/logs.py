@@ -66,13 +66,16 @@ class LogChecker:
     def __str__(self) -> str:
         return f"{plural(self._sent_count, 'record')} sent, {len(self._log.polled):,} polled"
 
-    def tests_session_order(self) -> bool:
-        """Whether a record was polled, or some process has two sends with offsets in one partition."""
+    def explain_untested(self, level: str) -> str:
+        """Return why the history cannot violate `lossless` or `session-ordered`; empty if it can."""
         log = self._log
-        if log.polled:
-            return True
+        if level == "lossless":
+            is_acknowledged = any(log.history.outcome[send.row] == OK for send in log.sent)
+            return "" if is_acknowledged else "no record was acknowledged"
         sessions = {(int(log.history.process[send.row]), send.key) for send in log.acknowledged}
-        return len(sessions) < len(log.acknowledged)
+        if log.polled or len(sessions) < len(log.acknowledged):
+            return ""
+        return "no record was polled, and no process has two sends with offsets in one partition"
 
     def warn_of_unpolled(self) -> tuple[str, ...]:
         """Return a warning if some committed records were never polled."""

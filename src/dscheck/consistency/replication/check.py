@@ -19,7 +19,6 @@ anomalies or a reason for being undecided, and `_check_each` makes a `LevelResul
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from time import perf_counter
 from typing import Final
 
@@ -28,7 +27,13 @@ from dscheck.common.formatting import join_with_and, plural
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.deliveries.logs import LogChecker
-from dscheck.consistency.level_result import MISSING_PARTS_REASON, Finding, LevelResult, undecided_if_violated
+from dscheck.consistency.level_result import (
+    MISSING_PARTS_REASON,
+    Finding,
+    LevelResult,
+    mark_untested,
+    undecided_if_violated,
+)
 from dscheck.consistency.operation_formatting import format_size
 from dscheck.consistency.replication import availability, counters, sets
 from dscheck.histories.history import History
@@ -90,9 +95,7 @@ def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:
         return log.find_overtaken() if level == "lossless" else log.find_reorderings(per_process=True)
 
     results = _check_each(history, levels, find, size=str(log), warn_of_loss=log.warn_of_unpolled)
-    if not log.tests_session_order():
-        return [replace(result, vacuous=result.verdict is Verdict.HOLDS) for result in results]
-    return results
+    return [mark_untested(result, log.explain_untested(result.level)) for result in results]
 
 
 def _check_each(
