@@ -45,6 +45,7 @@ SHAPES = {
     "custom_equality": Comparable,
     "plain": Plain,
     "dataclass": Record,
+    "list": lambda position, extra: [Decimal(position), extra],
     "tuple": lambda *values: values,
     "dict": lambda position, extra: {"position": position, "extra": extra},
     "key": lambda position, extra: (position, {extra: 1}),
@@ -76,7 +77,7 @@ LOOKS = {
 }
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(7, ci=3)
 @pytest.mark.parametrize("look", LOOKS)
 def test_repeatable_value_is_compared(look):
     assert_fails(create_counter(lambda n: Plain(0, LOOKS[look](n)), is_locked=False), **PAIR)
@@ -92,7 +93,7 @@ SOURCES = {
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=8)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("source", SOURCES)
 def test_varying_value_hides_no_race_beside_it(shape, source):
@@ -101,6 +102,12 @@ def test_varying_value_hides_no_race_beside_it(shape, source):
 
     assert "any value of " in assert_passes(create_counter(build, is_locked=True), **PAIR)
     assert_fails(create_counter(build, is_locked=False), **PAIR)
+
+
+@pytest.mark.slow
+def test_order_of_a_list_may_vary():
+    make = create_counter(lambda n: Plain(n, random.Random().sample(range(9), 9)), is_locked=True)
+    assert "any value of Plain.extra is right" in assert_passes(make, 1, **PAIR)
 
 
 def test_process_wide_counter_must_not_repeat():
@@ -127,6 +134,7 @@ def test_nothing_compared_is_no_pass(is_locked):
         assert_passes(make, 1, schedules=2, **PAIR)
 
 
+@pytest.mark.slow
 def test_each_call_has_its_own_random_values():
     class Dice:
         def roll(self) -> tuple[float, ...]:
@@ -156,7 +164,8 @@ class Device:
             return self._count, self._measure(datetime.now() - start)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("measure", [str, lambda took: took.seconds, timedelta(seconds=1).__lt__])
 def test_duration_may_include_a_wait_and_is_still_compared(measure):
     assert "any value" not in assert_passes(lambda: Device(measure), 1, schedules=3, **PAIR)
@@ -204,6 +213,18 @@ class TimesInWorker:
         return self._pool.submit(self._work, time.monotonic()).result()
 
 
+class DrawsInWorkers:
+    def __init__(self):
+        self._pool = ThreadPoolExecutor(2)
+
+    def _work(self):
+        time.sleep(random.random())
+        return Record(0, random.random())
+
+    def ask(self) -> Record:
+        return self._pool.submit(self._work).result()
+
+
 class Retries:
     def __init__(self):
         self._lock, self._count = threading.Lock(), 0
@@ -218,9 +239,28 @@ class Retries:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cls", [TimesContention, TimesInWorker, Retries])
+@pytest.mark.parametrize("cls", [TimesContention, TimesInWorker, DrawsInWorkers, Retries])
 def test_input_that_only_a_concurrent_run_takes_is_masked(cls):
     assert "any value of Record.extra is right" in assert_passes(cls, 1, **PAIR)
+
+
+class Polls:
+    def __init__(self):
+        self._lock = threading.Lock()
+
+    def ask(self) -> Plain:
+        result = Plain(0, 0)
+        result.delay = 0.0
+        while not self._lock.acquire(blocking=False):
+            time.sleep(0.5)
+            result.delay += 0.5
+        self._lock.release()
+        return result
+
+
+@pytest.mark.slow
+def test_sum_of_retry_delays_may_be_higher():
+    assert "Plain.delay measures waiting" in assert_passes(Polls, 1, **PAIR)
 
 
 class Loaded:

@@ -10,14 +10,15 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from dscheck.common.lexicon.times import DURATION_WORDS
 from dscheck.common.lexicon.words import word_set
 
 ID_WORDS: Final = word_set("id ident uuid uid guid token nonce seq serial")
 """A generated id. Overlapping calls may take theirs in any order, so it only matters which ids are equal."""
 CONTENTION_WORDS: Final = word_set("waits waited contended contention contentions stalls")
 """A cumulative statistic of waiting."""
-RETRY_WORDS: Final = word_set("attempts retries")
-"""How often a call has tried, which is more often if another call interferes."""
+RETRY_WORDS: Final = DURATION_WORDS | word_set("attempts retries delay backoff slept wait")
+"""How often or how long a call has tried, which is more if another call interferes."""
 CACHE_HIT_WORDS: Final = word_set("cache cached hit")
 """Whether a call has found its result in a cache."""
 WAIT_VERBS: Final = word_set("wait blocked queued")

@@ -93,12 +93,14 @@ def require_replayed_inputs(
 ) -> None:
     """Raise VariationsFound for the values that come from inputs which the replays did not get.
 
-    These inputs are the clock readings of the object's own threads and tasks, and the readings and random
-    values that a call took only in the concurrent run. That run is repeated with other such inputs. If this
-    changes which lines run, the inputs are more than data, and nothing is masked.
+    These inputs are the clock readings and random values of the object's own threads and tasks, and those
+    that a call took only in the concurrent run. That run is repeated with other such inputs. A repetition
+    counts only if the same lines run, so that a value which merely depends on a branch is not masked.
     """
     sites, calls = _find_missing_inputs(original, [call for replay in replays for call in replay])
-    if not calls and not (sites and any(call.end_time for call in original)):
+    if not any(call.end_time for call in original):
+        sites = frozenset()  # no time has passed, so all readings are the same
+    if not (sites or calls or original.background_draws):
         return
 
     def repeat(perturbation: Perturbation) -> tuple[Run, list[tuple[str, str, int]]]:
@@ -111,7 +113,7 @@ def require_replayed_inputs(
 
     def measure(perturbations: Sequence[Perturbation], *, may_rename: bool) -> None:
         runs = [run for run, lines in map(repeat, perturbations) if lines == plain_lines]
-        if len(runs) == len(perturbations):
+        if runs:
             _restart_if_found(_find(subject, [plain, *runs], may_rename=may_rename))
 
     if sites:
@@ -119,6 +121,8 @@ def require_replayed_inputs(
     if calls:
         salts = (dict.fromkeys(calls, f" {salt}") for salt in range(1, _SAMPLES))
         measure([Perturbation(salts=salt) for salt in salts], may_rename=True)
+    if original.background_draws:
+        measure([Perturbation(shared_seed=seed) for seed in range(1, _SAMPLES)], may_rename=True)
 
 
 def _find_missing_inputs(

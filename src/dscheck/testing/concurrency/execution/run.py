@@ -66,6 +66,8 @@ class Perturbation:
     """The places at which the clock seems to run faster."""
     salts: Mapping[tuple[int, int], str] = field(default_factory=dict)
     """By the client and index of a call, an addition to the seed of its random values."""
+    shared_seed: int | None = None
+    """A new seed for the generator that the object's own threads and tasks use."""
 
 
 class RecordedCalls(list[CallRecord]):
@@ -85,6 +87,8 @@ class RecordedCalls(list[CallRecord]):
         """The calls that timed out while nothing could run."""
         self.background_sites: set[Site] = set()
         """The places at which the object's own threads and tasks have read the clock."""
+        self.background_draws = 0
+        """How often they have used `random`."""
 
 
 class ProgramRun:
@@ -136,10 +140,16 @@ class ProgramRun:
             self._subject.scope.module_state.save()  # what the test itself wrote is not undone
             if setup := get_setup(self._program):
                 self._set_up(setup)
-            clock = self.scheduler.clock
-            clock.background_sites = self.operations.background_sites
-            clock.stretched_sites = self.perturbation.stretched_sites
+            self._start_inputs()
             yield
+
+    def _start_inputs(self) -> None:
+        """From the end of the setup on, perturb the inputs, and record those of background work."""
+        clock = self.scheduler.clock
+        clock.background_sites, self.scheduler.shared_draws = self.operations.background_sites, 0
+        clock.stretched_sites = self.perturbation.stretched_sites
+        if self.perturbation.shared_seed is not None:
+            random.seed(self.perturbation.shared_seed)
 
     def _set_up(self, calls: Sequence[MethodCall]) -> None:
         """Make the calls that precede the clients', where the factory ran: in the test's thread or a task."""
@@ -213,6 +223,7 @@ class ProgramRun:
             running_tasks = asyncio.all_tasks(loop).difference(self._tasks)
             # If no task is left, a callback or timer that was ready between two calls counts as one.
             subject.background_work["task"] += len(running_tasks) or loop.has_background_work
+        self.operations.background_draws = self.scheduler.shared_draws
         self._collect_background_errors()
 
     def _collect_background_errors(self) -> None:

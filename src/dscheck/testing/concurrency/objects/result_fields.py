@@ -73,8 +73,8 @@ def relax_wait_statistics(operations: Sequence[CallRecord]) -> tuple[list[CallRe
     calls in progress, such as `pending`, may be lower by the number of overlapping calls. So `pending=3` in a
     call that overlaps two others matches 1, 2 or 3. The value 0 is still compared exactly.
 
-    In a result without `__eq__`, a count of retries is such a statistic too. A flag such as `cached` may
-    have either value there, since a call that waits for another's load may count as a hit or as a miss.
+    In a result without `__eq__`, a count of retries or a sum of their delays is such a statistic too. A flag
+    such as `cached` may have either value there: a call that waits for another's load may count as a miss.
 
     Statistics are recognised by name. Their values would not do, because a counter of real errors is also 0
     in every sequential run.

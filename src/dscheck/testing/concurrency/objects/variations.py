@@ -22,6 +22,7 @@ from itertools import combinations, pairwise
 from typing import Any, Final, NamedTuple
 
 from dscheck.common.errors import ControlFlow
+from dscheck.testing.concurrency.objects.equivalence import are_equivalent
 from dscheck.testing.concurrency.objects.operations import CallRecord
 from dscheck.testing.concurrency.objects.snapshots import (
     UNREADABLE,
@@ -34,6 +35,7 @@ from dscheck.testing.concurrency.objects.snapshots import (
 
 _ITEM: Final = "[...]"
 _KEY: Final = ".keys()"
+_MAX_RECORD_LENGTH: Final = 8
 _SNAPSHOTS: Final = (tuple, frozenset, Opaque, Renamed)
 
 
@@ -131,7 +133,7 @@ class _Walk:
                 return tuple(self.map(field, path) for field in part)
             case (str(), *_):  # a field, or the snapshot that a weak reference or an array stands for
                 return self.map(part, path)
-            case tuple() if class_name == "builtins.tuple":
+            case tuple() if class_name == "builtins.tuple" or _is_record(part):
                 return tuple(self.map(item, (*path, f"[{n}]")) for n, item in enumerate(part))
             case tuple():
                 return tuple(self.map(item, (*path, _ITEM)) for item in part)
@@ -151,6 +153,20 @@ class _Walk:
         return self.map(key, (*path, _KEY)), self.map(value, (*path, step))
 
 
+def _is_record(items: Sequence[Any]) -> bool:
+    """Return whether a list is short and has items of several classes, so that each is a place of its own."""
+    return len(items) <= _MAX_RECORD_LENGTH and len(set(map(_get_class_name, items))) > 1
+
+
+def _get_class_name(snapshot: Any) -> str:
+    match snapshot:
+        case Opaque(_, inner) | Renamed(value=inner):
+            return _get_class_name(inner)
+        case (str(class_name), *_):
+            return class_name
+    return ""
+
+
 class _Sample:
     """What one run has at each place."""
 
@@ -158,6 +174,8 @@ class _Sample:
         self.values: defaultdict[tuple[int, Place], Counter[Any]] = defaultdict(Counter)
         """By the position of a call and a place: the plain values, or without a class name the *shapes*,
         which are classes and lengths."""
+        self.containers: defaultdict[tuple[int, Place], list[Any]] = defaultdict(list)
+        """The snapshots of the containers and objects, with the same keys."""
         self._uses: defaultdict[Place, defaultdict[Any, list[int]]] = defaultdict(lambda: defaultdict(list))
         self._position = 0
         for position, call in enumerate(run):
@@ -172,6 +190,7 @@ class _Sample:
             self.values[self._position, place][node[1]] += 1
             shape = (place.class_name,)
         else:
+            self.containers[self._position, place].append(node)
             shape = node[0], len(node), len(node[1]) if isinstance(node[1], tuple | frozenset) else 0
         self.values[self._position, Place(place.path)][shape] += 1
         return node
@@ -204,7 +223,24 @@ def find_variations(
     for place, groups in first.items():
         if any(other.get(place, groups) != groups for other in others):
             found[place] = Variation.ARBITRARY
+    found = found or dict.fromkeys(_find_rearranged(samples), Variation.ARBITRARY)
     return {place: variation for place, variation in found.items() if known.get(place) is not variation}
+
+
+def _find_rearranged(samples: Sequence[_Sample]) -> list[Place]:
+    """Return the innermost containers that differ although their shapes do not, as shuffled lists do."""
+    first, *others = samples
+    places = [
+        place
+        for (position, place), nodes in first.containers.items()
+        if all(other.values[position, place] == first.values[position, place] for other in others)
+        and not all(
+            are_equivalent([frozenset(nodes)], [frozenset(other.containers[position, place])])
+            for other in others
+        )
+    ]
+    depth = max((len(place.path) for place in places), default=0)
+    return [place for place in places if len(place.path) == depth]
 
 
 def _classify(series: Sequence[Counter[Any]], *, may_rename: bool) -> Variation:
@@ -224,7 +260,7 @@ class Evidence(IntEnum):
 
     NONE = 0
     IDENTITY = 1
-    """Only whether random values, or objects with masked data, are the same ones."""
+    """Only whether random values, or objects whose data is all masked, are the same ones."""
     VALUE = 2
 
 
@@ -245,8 +281,9 @@ def _iter_evidence(snapshot: Any) -> Iterator[Evidence]:
         case Opaque(value, contents) if type(value) is object:
             yield from _iter_evidence(contents)
         case Opaque(_, contents):
-            # An object without masked data, such as a pool's connection, is meant to be compared by identity.
-            yield max(Evidence.IDENTITY, max(_iter_evidence(contents), default=Evidence.VALUE))
+            # An object without data, such as a pool's connection, is meant to be compared by identity.
+            is_masked = set(_iter_evidence(contents)) == {Evidence.NONE}
+            yield Evidence.IDENTITY if is_masked else Evidence.VALUE
         case (str(class_name), value) if not isinstance(value, _SNAPSHOTS):
             if class_name == UNREADABLE:
                 yield Evidence.IDENTITY

@@ -68,6 +68,7 @@ def _draw(real: Callable[..., Any], thread: ScheduledThread, /, *args: Any, **ke
     inputs, scheduler = current_inputs.get(), thread.scheduler
     if inputs and real.__name__ in _SEEDING_FUNCTIONS:
         scheduler.shares_generator = True
+    scheduler.shared_draws += not inputs
     if not inputs or scheduler.shares_generator:
         return real(*args, **keywords)
     inputs.draws += 1

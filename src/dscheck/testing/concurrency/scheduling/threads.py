@@ -116,6 +116,8 @@ class ThreadScheduler:
         """The exceptions that ended background threads."""
         self.resources: dict[object, Any] = {}
         """For each executor that was created before the run, the substitute whose threads are scheduled."""
+        self.shared_draws = 0
+        """How often code outside of the calls has used the shared generator of `random`."""
         self.shares_generator = False
         """Whether calls draw from the shared generator of `random`, because one of them has seeded it."""
         self.may_time_out_early = False
