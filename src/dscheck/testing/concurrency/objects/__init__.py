@@ -2,6 +2,6 @@
 
 Before the first run, `members` finds what clients can call, and `object_graph` what the object is made of.
 `operations` defines calls and their records. `snapshots` copies results, `equivalence` compares the copies,
-and `result_fields` exempts the fields that may rightly differ. After each run, `module_state` undoes lazy
-initialization. All of them use `introspection`.
+`variations` masks the values that differ between equal runs, and `result_fields` relaxes those that measure
+overlap. After each run, `module_state` undoes lazy initialization. All of them use `introspection`.
 """
