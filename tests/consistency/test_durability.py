@@ -290,3 +290,29 @@ def test_a_key_that_cannot_be_checked_is_a_doubt_and_hides_no_other(tmp_path: Pa
     assert check(path, "linearizable") == Durability()
     path = write_story(tmp_path, "kv", [call("put", 1, key="y"), *mixed, final("", "get", key="y")])
     assert check(path, "sequentially-consistent").violation
+
+
+@pytest.mark.parametrize(
+    ("datatype", "write", "removal", "last"),
+    [
+        ("kv", call("put", 1), call("delete"), final(1, "get")),
+        ("versioned-kv", call("put", 1), call("delete"), final(1, "get")),
+        ("set", call("add", 1), call("remove", 1), final([1])),
+    ],
+)
+@pytest.mark.parametrize("has_removed", [True, False])
+def test_a_removal_is_lost_only_if_it_removed_something(
+    datatype, write, removal, last, has_removed, tmp_path
+):
+    story = [
+        one if one == KILL else one | {"key": "x"}
+        for one in (write, removal | {"result": has_removed}, KILL, last)
+    ]
+    found = check(write_story(tmp_path, datatype, story), "sequentially-consistent")
+    assert (found.violation is not None) is has_removed
+
+
+def test_records_that_the_final_reads_do_not_reach_are_left_out(tmp_path: Path) -> None:
+    story = [call("send", "a", 0), call("send", "b", 1), KILL, final([[0, "a"]], "poll")]
+    [omission] = check(write_story(tmp_path, "log", story), "in-order").left_out
+    assert "sent b" in omission.reason

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 
+import numpy as np
 import pytest
 
 from consistency.level_table import BOUNDED, CRASH, ROWS
 from dscheck import DscheckError, Verdict, read, verify
 from dscheck.consistency.data_types.registry import DATA_TYPES, get_data_type
 from dscheck.consistency.levels import NAMES
+from dscheck.histories.history import select_rows
 from dscheck.specifications.catalogue import SPECIFICATIONS
 
 DATA_TYPE_NAMES = list(dict.fromkeys((*SPECIFICATIONS, *DATA_TYPES)))
@@ -58,11 +60,11 @@ def test_every_data_type_and_every_level_has_cells():
 def test_a_supported_level_passes_only_a_correct_history_that_tests_it(datatype, save):
     row = ROWS[datatype]
     correct, blind, wrong = save(row.correct), save(row.blind), {}
+    empty = select_rows(blind, np.arange(0))
     for level, fault in list_faults(row).items():
         found = "undecided" if level in row.irrefutable else "violated"
         cases = {"correct": (correct, "holds"), "fault": (save(fault), found)}
-        if level != "available":  # any call could have failed
-            cases["blind"] = blind, "undecided"
+        cases["blind"] = empty if level == "available" else blind, "undecided"  # any call could have failed
         if level in row.almost:
             cases["almost"] = save(row.almost[level]), "undecided"
         for name, (history, expected) in cases.items():

@@ -10,9 +10,9 @@ writes and some of those that timed out. For example:
                                               register "b is there"   True           False
     inc(2), dec(1), read() -> 1               sum                     +2, -1         1
 
-The balance of an account and the total of its payments are sums too. `list_cells` is the entry point, and
-`_SPLITTERS` has the function for each data type. A *final* read is one that the input marks as taken after
-the system had healed.
+The balance of an account, the total of its payments, and the number of copies of an element that is appended
+twice are sums too. `list_cells` is the entry point, and `_SPLITTERS` has the function for each data type. A
+*final* read is one that the input marks as taken after the system had healed.
 
 A call's outcome is `OK` if it was acknowledged, and `FAIL` if it certainly had no effect. Otherwise, as after
 a timeout, it may have had one, so its writes are kept. An acknowledged call with the result False, such as a
@@ -33,14 +33,14 @@ import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
-from dscheck.histories.history import FAIL, MICRO_KINDS, OK, History
+from dscheck.histories.history import FAIL, MICRO_KINDS, OK, WRITE, History
 from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
 from dscheck.specifications.functions import Effect
+from dscheck.specifications.key_value import ABSENT
 from dscheck.specifications.meanings import declared_functions
 from dscheck.specifications.versioned_kv.calls import expand_argument, expand_result
-from dscheck.specifications.versioned_kv.maps import CONDITIONS
 
 UNSEEN: Final = object()
 """The value of a read or write that shows a key to exist, but not what it holds."""
@@ -52,6 +52,8 @@ class Access(NamedTuple):
     row: int
     value: Any
     """What was read or written; for a write to a sum, the amount."""
+    is_optional: bool = False
+    """Whether it is a removal that found nothing. A replica may or may not have kept it."""
 
 
 @dataclass(slots=True)
@@ -104,6 +106,8 @@ def list_cells(history: History, datatype: str) -> Cells:
     if split is None:
         return Cells([], f"{with_article(datatype)} has no read of all its data")
     skips_early_reads = datatype in ("append-list", "list-append", "set", "sorted-set", "bank")
+    if history.micro is not None and WRITE in history.micro.kinds:  # some keys are registers
+        skips_early_reads = False
     steps = _iter_steps(history, skips_early_reads=skips_early_reads)
     cells, obstacle = list[Cell](), ""
     for group in [list(steps)] if split in (_split_bank, _split_store) else _group_by_key(steps):
@@ -168,7 +172,8 @@ def _split_register(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
             if step.result is not False:
                 cell.writes.append(Access(step.row, step.argument[1]))  # the argument is (old, new)
         elif step.function in OVERWRITES:
-            cell.writes.append(Access(step.row, None if step.function == "delete" else step.argument))
+            value = None if step.function == "delete" else step.argument
+            cell.writes.append(Access(step.row, value, _removes_nothing(step)))
         else:
             raise _NotUnderstoodError
     yield cell
@@ -179,7 +184,7 @@ def _split_entry(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     if all(step.function != "append" for step in steps):
         [cell] = _split_register(steps, None if initial == "" else initial)
         for accesses in (cell.reads, cell.writes):
-            accesses[:] = (Access(one.row, None) if one.value == "" else one for one in accesses)
+            accesses[:] = (one._replace(value=None) if one.value == "" else one for one in accesses)
         yield cell
         return
     reads = [
@@ -202,6 +207,8 @@ def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
 
     The order of the elements is ignored here, since the checks of the consistency levels cover it.
     """
+    if not isinstance(initial or (), tuple | frozenset | Mapping):
+        raise _NotUnderstoodError
     changes, elements = defaultdict(list), {}
     for step in steps:
         if step.function in _READS:
@@ -229,9 +236,13 @@ def _build_element(changes: Sequence[_Step], element: Any, initial: int, counts:
     key = changes[0].key
     if changes[0].function == "append" and len(changes) + initial > 1:
         return Cell(key, initial, True, (element,), [Access(step.row, 1) for step in changes], counts)
-    writes = [Access(step.row, step.function in _ADDS) for step in changes]
+    writes = [Access(step.row, step.function in _ADDS, _removes_nothing(step)) for step in changes]
     reads = [Access(read.row, read.value > 0) for read in counts]
     return Cell(key, initial > 0, False, (element,), writes, reads)
+
+
+def _removes_nothing(step: _Step) -> bool:
+    return step.function in (*_REMOVALS, "delete") and step.result in (False, ABSENT)  # 0 equals False
 
 
 def _reads_all_elements(step: _Step) -> bool:
@@ -342,9 +353,7 @@ def _split_store(steps: Iterable[_Step], initial: Any) -> Iterator[Cell]:
         if step.function == "get":
             cell.reads.append(Access(step.row, _get_value(result)))
         elif step.function == "delete" and (result.get("count") == 0 or step.result is False):
-            # It found nothing. With conditions, it may have been refused instead.
-            if argument.keys().isdisjoint(CONDITIONS):
-                cell.writes.append(Access(step.row, None))
+            cell.writes.append(Access(step.row, None, is_optional=True))
         elif result.get("succeeded", True) is True and "error" not in result:
             value = None if step.function == "delete" else argument.get("value", UNSEEN)
             cell.writes.append(Access(step.row, value))

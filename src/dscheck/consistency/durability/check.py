@@ -241,7 +241,8 @@ def _check_deliveries(history: History, datatype: str, levels: Sequence[str]) ->
     if result.verdict is Verdict.UNDECIDED:
         return Durability(left_out=_leave_out(result.covered, levels))
     if not result.anomalies:
-        return Durability()
+        unread = [doubt.reason for doubt in result.account.doubts if doubt not in history.account.doubts]
+        return Durability(left_out=_leave_out(unread[0], levels) if unread else ())
     anomaly = result.anomalies[0]
     rows, sentence = anomaly.witness.operations, anomaly.witness.sentence
     if history.invoked[list(rows)].min(initial=NEVER) >= _find_due_position(history):

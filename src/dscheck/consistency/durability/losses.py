@@ -51,7 +51,9 @@ class LossFinder:
                 required = [
                     write
                     for write in cell.writes
-                    if self._timeline.invoked[write.row] < due and self._timeline.returned[write.row] < start
+                    if not write.is_optional
+                    and self._timeline.invoked[write.row] < due
+                    and self._timeline.returned[write.row] < start
                 ]
                 if not required:
                     continue

@@ -58,7 +58,8 @@ def is_supported(level: str) -> bool:
 
 def check_availability(history: History, levels: Sequence[str]) -> list[LevelResult]:
     """Check levels of availability, which apply to any data type."""
-    return _check_each(history, levels, lambda level: availability.check_availability(history, level))
+    results = _check_each(history, levels, lambda level: availability.check_availability(history, level))
+    return [mark_untested(result, "" if len(history) else "there is no call") for result in results]
 
 
 def check_counters(history: History, levels: Sequence[str]) -> list[LevelResult]:
