@@ -324,7 +324,8 @@ LOG = Row(
             poll("c", (0, "m0"), (1, "m2")),
         ],
     },
-    each("exactly-once at-least-once lossless", [*SENDS, poll("b")]),
+    each("exactly-once at-least-once lossless", [*SENDS, poll("b")])
+    | {"in-order": [SENDS[0], poll("b", (0, "m0"))]},
     [*LOG_LOSES[:3], CRASH, final(LOG_LOSES[3])],
 )
 
@@ -356,7 +357,7 @@ BANK = extend(
         **dict.fromkeys(("constant-total", *ISOLATION_LEVELS), WRONG_TOTAL),
         "non-negative-balances": [transfer(11), balances(-1, 21)],
     },
-    each("constant-total non-negative-balances", [transfer(1)]),
+    {name: [transfer(1)] for name in ("constant-total", "non-negative-balances", *ISOLATION_LEVELS)},
 )
 PAY = call("a", "pay", ["order", 5])
 ZADD = call("a", "zadd", ["ann", 1])

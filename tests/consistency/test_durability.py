@@ -216,7 +216,8 @@ def test_a_written_key_without_a_final_read_leaves_the_run_undecided(tmp_path: P
     story = [on("x", W1), on("y", W2), on("z", W1 | UNKNOWN), final(1, key="x")]
     result = verify(write_story(tmp_path, "register", story))
     assert (
-        result.sentence() == "history.jsonl is undecided: key y has an acknowledged write, but no final read"
+        result.sentence()
+        == "history.jsonl is undecided: key y has an acknowledged write, but no final read after it"
     )
     assert verify(write_story(tmp_path, "register", story, whole_final_reads=False)).exit_code == 0
 
@@ -316,3 +317,27 @@ def test_records_that_the_final_reads_do_not_reach_are_left_out(tmp_path: Path) 
     story = [call("send", "a", 0), call("send", "b", 1), KILL, final([[0, "a"]], "poll")]
     [omission] = check(write_story(tmp_path, "log", story), "in-order").left_out
     assert "sent b" in omission.reason
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_scans_and_tests_of_membership_are_final_reads(is_lost: bool, tmp_path: Path) -> None:
+    scan = txn(["scan", "*", {"x": 1} if is_lost else {"x": 1, "y": 2}], final=True)
+    for datatype, story in {
+        "rw-register": [txn(["w", "x", 1]), txn(["w", "y", 2]), KILL, scan],
+        "set": [call("add", 1), KILL, final(not is_lost, "contains", 1)],
+        "sorted-set": [call("zadd", ["a", 0]), KILL, final(None if is_lost else 0, "zscore", "a")],
+    }.items():
+        found = check(write_story(tmp_path, datatype, story), "coherent")
+        assert (found.violation is not None, found.doubts, found.left_out) == (is_lost, (), ()), datatype
+
+
+def test_a_final_read_does_not_cover_a_later_write(tmp_path: Path) -> None:
+    path = write_story(tmp_path, "register", [call("write", 1), final(1), call("write", 2), KILL])
+    assert "no final read after it" in verify(path).sentence()
+
+
+def test_a_check_that_does_not_apply_is_a_doubt(tmp_path: Path) -> None:
+    path = write_story(tmp_path, "register", [call("write", 1), call("write", 2), KILL, final(1)])
+    assert (
+        "it needs the initial values" in verify(path, consistency=["coherent"], initial="unknown").sentence()
+    )

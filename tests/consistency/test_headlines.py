@@ -64,6 +64,7 @@ def test_an_overdraft_is_a_violation_by_default() -> None:
     builder = Builder(name="bank.edn")
     builder.respond(builder.invoke(0, "transfer", {"from": 1, "to": 2, "amount": 4}))
     builder.respond(builder.invoke(1, "read"), {1: -4, 2: 4})
+    builder.respond(builder.invoke(1, "read"), {1: -4, 2: 4})
     history = builder.build()
     assert verify(history).sentence() == "bank.edn violates non-negative-balances"
     assert verify(history, consistency=["constant-total"]).exit_code == 0

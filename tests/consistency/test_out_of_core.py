@@ -170,8 +170,15 @@ def test_agrees_on_the_corpus() -> None:
         ),
         ([("add", "x", 2, None), ("read", "x", None, 2), ("read", "y", None, 0)], "holds"),
         ([("add", "x", 2, None), ("read", "x", None, [2]), ("read", "y", None, [])], "holds"),
-        ([("incr", "x", None, None), ("get", "y", None, 0)], "holds"),
-        ([("write", 1, 5, None), *(("read", key, None, None) for key in ("1", 1.0, True, [1]))], "holds"),
+        ([("incr", "x", None, None), ("get", "y", None, 0), ("get", "x", None, 1)], "holds"),
+        (
+            [
+                ("write", 1, 5, None),
+                *(("read", key, None, None) for key in ("1", 1.0, True, [1])),
+                ("read", 1, None, 5),
+            ],
+            "holds",
+        ),
         (
             [
                 ("write", {"a": 1, "b": 2}, 5, None),

@@ -116,12 +116,51 @@ def test_a_level_that_was_not_tested_leaves_the_others_as_they_are():
         ["read-your-writes", "monotonic-reads"],
     )
     result = verify(history, consistency=levels)
-    assert result.sentence().endswith("monotonic-reads was not tested, as no client read a written key twice")
+    assert result.sentence().endswith(
+        "monotonic-reads was not tested, as no client read a key twice after it was written"
+    )
     assert (result.verdict, result.strongest_satisfied) == (Verdict.UNDECIDED, ("read-your-writes",))
     assert replace(result, requested_levels=("read-your-writes",)).verdict is Verdict.HOLDS
     assert (
         ", but monotonic-reads was not" in verify(history, consistency=levels, allow_vacuous=True).sentence()
     )
+
+
+@pytest.mark.parametrize(
+    "operations",
+    [
+        [op("read"), op("write", 1)],
+        [op("write", 1) | {"key": "x"}, op("read") | {"key": "y"}],
+        [op([["w", "x", 1]]), op([["r", "y", None]])],
+    ],
+)
+def test_a_history_that_passes_without_its_writes_tests_nothing(operations, tmp_path):
+    assert (
+        verify(save_history(tmp_path, operations)).sentence().endswith("no read followed a write of its key")
+    )
+
+
+def test_convergence_warns_of_keys_that_were_not_read(tmp_path):
+    operations = [op("add", 1) | {"key": key} for key in "xy"] + [op("read", None, 1) | {"key": "x"}]
+    result = verify(save_history(tmp_path, operations), consistency=["convergent"])
+    assert result
+    assert result.warnings == (
+        "convergent was not tested on 1 key that no client read after a write, such as y",
+    )
+
+
+@pytest.mark.parametrize(("function", "verdict"), [("book", Verdict.HOLDS), ("note", Verdict.UNDECIDED)])
+def test_calls_of_an_undeclared_function_test_a_type_only_if_it_checks_them(function, verdict):
+    class Desk(Specification):
+        name, functions = "desk", ("book", "note")
+
+        def initial(self):
+            return None
+
+        def step(self, state, call):
+            return 1 if call.function == "note" or call.returned(True) else REFUSED
+
+    assert verify([("a", function, 1, True), ("b", function, 2, True)], model=Desk()).verdict is verdict
 
 
 @pytest.mark.parametrize(("limit", "verdict"), [(2, Verdict.HOLDS), (100, Verdict.UNDECIDED)])
@@ -279,5 +318,5 @@ def test_transactions_without_values_are_undecided(tmp_path):
 
 def test_operations_that_need_no_values_hold(tmp_path):
     assert verify(save_history(tmp_path, [op("acquire"), op("release")]))
-    assert verify(save_history(tmp_path, [op("delete"), op("get")]))
+    assert verify(save_history(tmp_path, [op("delete"), op("get")], initial=1))
     assert verify(save_history(tmp_path, [op("write"), op("read")], initial=1))

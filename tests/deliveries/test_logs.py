@@ -198,6 +198,7 @@ def test_a_record_that_no_consumer_passed_is_not_lost() -> None:
     assert verify(result.history, allow_vacuous=True)
     assert verify(result.history, consistency=["at-most-once", "in-order"])
     assert verify(build_sequential(*SENT)).verdict is Verdict.UNDECIDED
+    assert verify(build_sequential(*SENT), consistency=["in-order"])
     assert "sent b to offset 1" in verify(result.history, consistency=["at-most-once"]).warnings[0]
     assert "no message was received" in verify(build_sequential(*SENT)).warnings[0]
 

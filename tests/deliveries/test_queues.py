@@ -105,3 +105,17 @@ def test_at_least_once_holds_only_if_every_acknowledged_element_was_delivered() 
         assert verdict is (Verdict.HOLDS if was_used and not waiting else Verdict.UNDECIDED), operations
         verdicts.add(verdict)
     assert len(verdicts) == 2
+
+
+@pytest.mark.parametrize(
+    ("before", "gap"),
+    [
+        ([], "nothing was tested"),
+        ([("enqueue", 1), ("dequeue", 1)], "the delivery of 2 elements was not tested"),
+    ],
+)
+def test_elements_that_follow_the_drain_pass_only_on_request(before, gap) -> None:
+    history = build_sequential(*before, ("dequeue", None), ("enqueue", 2), ("enqueue", 3))
+    assert f"is undecided: {gap}" in verify(history, consistency=["at-least-once"]).sentence()
+    accepted = verify(history, consistency=["at-least-once"], allow_vacuous=True)
+    assert f"is at-least-once, but {gap}" in accepted.sentence()

@@ -58,7 +58,7 @@ def test_checks_totals_without_transfers() -> None:
 @pytest.mark.parametrize(
     ("operations", "verdict"),
     [
-        ([("transfer", (0, 1, 3), True), ("transfer", {"from": 1, "to": 0, "amount": 1}, None)], "holds"),
+        ([("transfer", (0, 1, 3), True), ("transfer", {"from": 1, "to": 0, "amount": 1}, None)], "undecided"),
         ([("total", None, 5), ("total", None, 5)], "holds"),
         ([("total", None, 5), ("total", None, 6)], "violated"),
         ([("transfer", (0, 1, 3), True), ("transfer", (1, 0, 3), False)], "violated"),
@@ -73,7 +73,8 @@ def test_bank_without_balance_reads_is_checked_for_linearizability(
     verification = verify(builder.build())
     assert str(verification.verdict) == verdict
     assert verification.level_result("constant-total").verdict is Verdict.UNDECIDED
-    assert verify(builder.build(), consistency=["linearizable"]).verdict is verification.verdict
+    if verdict != "undecided":  # linearizability forbids overdrafts, which transfers alone can show
+        assert verify(builder.build(), consistency=["linearizable"]).verdict is verification.verdict
 
 
 @pytest.mark.parametrize(("amount", "verdict"), [(10, Verdict.HOLDS), (5, Verdict.VIOLATED)])

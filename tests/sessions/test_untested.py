@@ -1,4 +1,4 @@
-"""A level is "not tested" only if no results of the reads, among the values written, would violate it."""
+"""A level is "not tested" only if it holds whichever earlier writes the reads return."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ LEVELS = [
 
 def list_results(calls, index, datatype):
     written = [
-        row + 1 for row, (_, is_read, key) in enumerate(calls) if not is_read and key == calls[index][2]
+        row + 1
+        for row, (_, is_read, key) in enumerate(calls[:index])
+        if not is_read and key == calls[index][2]
     ]
     if datatype == "register":
         return [None, *written]

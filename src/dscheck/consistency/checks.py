@@ -38,6 +38,7 @@ from dscheck.consistency.definitions.isolation_levels import LEVELS
 from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.doubts.ignored_operations import check_with_ignored, mark_left_out
+from dscheck.consistency.doubts.tested_writes import list_unread_keys
 from dscheck.consistency.family_checks import FamilyChecks
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank, timestamps
@@ -53,7 +54,9 @@ from dscheck.consistency.level_result import (
     undecided_if_holds,
 )
 from dscheck.consistency.levels import IMPLICATIONS, REGISTER_IMPLICATIONS, Family, resolve
+from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.registers import check as sessions
+from dscheck.histories.capture.watched_calls import MEMBERSHIP
 from dscheck.specifications.catalogue import is_own
 
 _MAX_UNREQUESTED_OPERATIONS: Final = 20_000
@@ -251,4 +254,21 @@ class HistoryChecks:
         used = checks.mark_used(family)
         if (left_out := mark_left_out(self.history, used)) is not None:
             self.left_out = left_out if self.left_out is None else self.left_out | left_out
-        return check_with_ignored(self.history, used, names, partial(checks.run, family))
+        results = check_with_ignored(self.history, used, names, partial(checks.run, family))
+        if MEMBERSHIP in self._interpretation.source.functions and self._data_type.is_register:
+            # `key in store` is checked only if it is false. So a true one is a test that the checkers lack.
+            results = [replace(result, vacuous=False, untested_reason="") for result in results]
+        return [self._warn_of_unread_keys(result) for result in results]
+
+    def _warn_of_unread_keys(self, result: LevelResult) -> LevelResult:
+        """Name the keys about whose final values a level of convergence says nothing."""
+        is_about_the_end = result.level.partition(":")[0] in ("convergent", "eventual", "cosmos-eventual")
+        if not is_about_the_end or result.verdict is not Verdict.HOLDS or result.vacuous:
+            return result
+        if not len(keys := list_unread_keys(self.history, self.datatype)):
+            return result
+        example = format_value(self.history.values.value(int(keys[0])))
+        warning = (
+            f"{result.level} was not tested on {plural(len(keys), 'key')} that no client read after a write"
+        )
+        return replace(result, warnings=(*result.warnings, f"{warning}, such as {example}"))

@@ -27,13 +27,14 @@ from dscheck.common.limits import Budget, Limits
 from dscheck.consistency.data_types.registry import get_data_type, list_data_types
 from dscheck.consistency.definitions.register_functions import CAS, READS, WRITES
 from dscheck.consistency.doubts.ignored_operations import mark_with_steps
+from dscheck.consistency.doubts.tested_writes import explain_unread_writes
 from dscheck.consistency.doubts.time_unit import undecided_if_unit_looks_wrong
 from dscheck.consistency.interpretation import final_reads
 from dscheck.consistency.interpretation.delete_results import report_unused_results
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank
 from dscheck.consistency.isolation import check as isolation
-from dscheck.consistency.level_result import LevelResult
+from dscheck.consistency.level_result import LevelResult, mark_untested
 from dscheck.consistency.levels import IMPLICATIONS, NAMES, Family
 from dscheck.consistency.linearizability import check as linearizability
 from dscheck.consistency.linearizability.recording_mistakes import add_initial_value_advice
@@ -125,12 +126,16 @@ class FamilyChecks:
                 return self._check_object(names[0], history)
             case Family.TRANSACTIONS:
                 # A bank has no micro-operations. Its checker interprets the recorded calls by itself.
-                return isolation.check(
+                results = isolation.check(
                     self._interpretation.recorded if history.micro is None else history,
                     names,
                     self._limits,
                     are_requested=bool(self._interpretation.decisions.levels),
                 )
+                if history.micro is None or history.commit_stamp is not None:  # timestamps need no read
+                    return results
+                reason = explain_unread_writes(history, self._datatype)
+                return [mark_untested(result, reason) for result in results]
             case Family.SESSIONS:
                 return self._check_sessions(history, names)
             case Family.DELIVERIES | Family.REPLICATION:

@@ -54,9 +54,9 @@ def check(
         inconclusive=next((result.inconclusive for result in findings.values() if result.inconclusive), None),
     )
     warnings: tuple[str, ...] = ()
-    if checker.is_vacuous:
+    if checker.is_vacuous and list(levels) != ["in-order"]:
         warnings = ("no message was received, so delivery was not tested",)
-    unpolled_account, workload = Account(), "total-queue"
+    undelivered, workload = Account(), "total-queue"
     if isinstance(checker, LogChecker):
         workload = "kafka workload"
         findings |= {
@@ -69,10 +69,12 @@ def check(
         # only unread, so the levels that forbid loss get a doubt. It is not needed if a loss is proven
         # anyway, or if the history has no polls, so that nothing was tested at all.
         if checker.unpolled and mark_polls(history).any() and not findings["at-least-once"].anomalies:
-            unpolled_account = Account(untested=(checker.unpolled,))
+            undelivered = Account(untested=(checker.unpolled,))
         findings["in-order"] = checker.find_reorderings()
         if not findings["at-least-once"].anomalies and {"at-least-once", "exactly-once"}.isdisjoint(levels):
             warnings = warnings or checker.warn_of_unpolled()
+    elif not findings["at-least-once"].anomalies and (late := checker.doubt_late_puts()):
+        undelivered = Account(untested=(late,))
     results = []
     for level in levels:
         finding = findings[level]
@@ -85,7 +87,7 @@ def check(
             anomalies=finding.anomalies,
             warnings=() if finding.anomalies else warnings,
             seconds=perf_counter() - start,
-            account=history.account + unpolled_account if forbids_loss else history.account,
+            account=history.account + undelivered if forbids_loss else history.account,
         )
         # If some writers are missing from the history, their messages would seem to come from nowhere.
         if history.metadata.is_partial:
@@ -96,6 +98,8 @@ def check(
 
 def _explain_untested(history: History, checker: QueueChecker | LogChecker, level: str) -> str:
     """Return why the history cannot violate a level; empty if it can."""
+    if level == "in-order" and isinstance(checker, LogChecker):
+        return checker.explain_untested(level)
     sends = history.calls(checker.put) if isinstance(checker, QueueChecker) else history.calls("send", "txn")
     is_acknowledged = bool(history.metadata.initial) or (history.outcome[sends] == OK).any()
     # A transaction that timed out must be delivered whole if any of its messages is.
@@ -103,5 +107,5 @@ def _explain_untested(history: History, checker: QueueChecker | LogChecker, leve
         return "no message was acknowledged"
     # A receiver could have got a message whose send had failed.
     has_rollback = (history.outcome[sends] == FAIL).any() and (history.outcome[~sends] == OK).any()
-    is_tested = has_rollback and not is_acknowledged and level != "in-order"
+    is_tested = has_rollback and not is_acknowledged
     return "no message was received" if checker.is_vacuous and not is_tested else ""

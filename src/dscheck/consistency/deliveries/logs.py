@@ -67,11 +67,16 @@ class LogChecker:
         return f"{plural(self._sent_count, 'record')} sent, {len(self._log.polled):,} polled"
 
     def explain_untested(self, level: str) -> str:
-        """Return why the history cannot violate `lossless` or `session-ordered`; empty if it can."""
+        """Return why `lossless`, `in-order` or `session-ordered` cannot be violated; empty if it can."""
         log = self._log
         if level == "lossless":
             is_acknowledged = any(log.history.outcome[send.row] == OK for send in log.sent)
             return "" if is_acknowledged else "no record was acknowledged"
+        if level == "in-order":
+            # A second send could have been polled first, so one poll of its partition suffices.
+            records = (log.acknowledged, log.polled, log.sent if log.polled else [])
+            is_tested = any(len({record.key for record in some}) < len(some) for some in records)
+            return "" if is_tested else "no partition shows the order of two records"
         sessions = {(int(log.history.process[send.row]), send.key) for send in log.acknowledged}
         if log.polled or len(sessions) < len(log.acknowledged):
             return ""

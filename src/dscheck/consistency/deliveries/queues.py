@@ -4,7 +4,7 @@ A *put* is a call that adds an element, and a *take* is a call that removes one.
 
     put(1), put(2), take() -> 2, take() -> nil     1 is lost: the queue was found empty without it
     put(1), put(2), take() -> 2                    undecided: 1 may still be in the queue
-    take() -> nil, put(1)                          undecided too
+    take() -> nil, put(1)                          a doubt, for the same reason
     put(1), take() times out, take() -> nil        no loss: the first take may have removed 1
 
 Order is ignored, as in Jepsen's total-queue. An operation that timed out may or may not have added or removed
@@ -22,6 +22,7 @@ from collections.abc import Iterable
 
 import numpy as np
 
+from dscheck.common.account import Doubt
 from dscheck.common.formatting import format_times, plural
 from dscheck.consistency.interpretation.initial_puts import add_initial_puts
 from dscheck.consistency.level_result import Anomaly, Finding, Witness
@@ -49,6 +50,8 @@ class QueueChecker:
         """
         self._history = history = add_initial_puts(history, put) if history.metadata.initial else history
         self.put, self._is_drained = put, is_drained
+        self._late: list[int] = []
+        """The puts whose elements were never taken, and that followed their queue's last empty take."""
         takes = np.flatnonzero(history.calls(take) & (history.outcome != FAIL))
         self._takes = takes[np.argsort(history.key[takes], kind="stable")]
         """The removals that did not fail, including those that found the queue empty; sorted by key."""
@@ -78,7 +81,7 @@ class QueueChecker:
         take shows by finding the queue empty. Each indeterminate take may have removed one element, so more
         elements must be missing than there are such takes. With two missing and one such take, one is lost.
         """
-        history, inconclusive = self._history, None
+        history, inconclusive, self._late = self._history, None, []
         acknowledged = self._puts[history.outcome[self._puts] == OK]
         remaining = self._select_unmatched(acknowledged, self._count(self._taken))
         remaining = remaining[np.argsort(history.key[remaining], kind="stable")]
@@ -93,11 +96,7 @@ class QueueChecker:
             if empty_take is not None:
                 # A put that had not returned when that take began may have added its element afterwards.
                 is_late = history.returned[lost] >= history.invoked[empty_take]
-                if is_late.any():
-                    inconclusive = (
-                        f"{self._format_element(lost[is_late][0])} was never removed, but the queue was not "
-                        "drained after it was added"
-                    )
+                self._late += lost[is_late].tolist()
                 lost = lost[~is_late]
             indeterminate = int((history.outcome[takes] == INFO).sum())  # each may have removed one element
             if empty_take is None and not self._is_drained:
@@ -122,6 +121,17 @@ class QueueChecker:
                 rows = [lost[0]] if empty_take is None else [lost[0], empty_take]
                 return self._build_finding("lost", "lost message", sentence, rows, len(lost) - indeterminate)
         return Finding(inconclusive=inconclusive)
+
+    def doubt_late_puts(self) -> Doubt | None:
+        """After `find_lost`, return a doubt if elements were added after their queue was drained."""
+        if not self._late:
+            return None
+        reason = f"the queue was not drained after {self._format_element(self._late[0])} was added"
+        remedy = "stop the producers, and then dequeue until the queue is empty"
+        if self.is_vacuous:
+            return Doubt.of_vacuity(reason, remedy)
+        count = plural(len(self._late), "element")
+        return Doubt(f"the delivery of {count} was not tested: {reason}", remedy, is_vacuity=True)
 
     def _has_take_after_first_put(self, key: int, takes: Codes) -> bool:
         """Return whether a take succeeded after the first put.

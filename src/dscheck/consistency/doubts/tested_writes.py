@@ -21,7 +21,7 @@ from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.activity import Activity
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
 from dscheck.consistency.level_result import LevelResult
-from dscheck.histories.history import FAIL, INFO, NEVER, OK, READ, SCAN, History
+from dscheck.histories.history import FAIL, INFERRED_INITIAL, INFO, NEVER, OK, READ, SCAN, History
 from dscheck.histories.values import NIL, Codes
 from dscheck.specifications.functions import Effect, Function, ResultKind
 from dscheck.specifications.meanings import declared_functions
@@ -75,6 +75,37 @@ def measure_accesses(history: History, datatype: str, check: Check, left_out: Ro
         rows = np.isin(np.arange(len(history)), accesses.row[writes])
         return replace(activity, is_tested=were_observed(history, rows, check))
     return activity
+
+
+def explain_unread_writes(history: History, datatype: str) -> str:
+    """Return a reason if a system that loses every write would give these normalised results too."""
+    declared = declared_functions(datatype).values()
+    writers = [function.name for function in declared if function.effect is Effect.WRITE]
+    # Reads can also contradict an initial value, and if that is unknown or a bank's, each other.
+    has_initial = history.metadata.initial is not None or history.hints.get(INFERRED_INITIAL)
+    if has_initial or get_data_type(datatype).is_transactional:
+        return ""
+    if not len(history) or (history.micro is None and not writers):
+        return ""
+    if (
+        history.micro is None
+        and (history.calls(*writers, "delete", "remove") & (history.result != NIL)).any()
+    ):
+        return ""  # the result of an update observes the earlier ones
+    for part in (slice(0, 2 * _SAMPLE_RADIUS), slice(0, len(history))):
+        accesses = _list_accesses(history, datatype, part, None)
+        is_read = accesses.reads & (history.outcome[accesses.row] == OK)
+        if (is_read & _mark_after_write(history, accesses, accesses.writes)).any():
+            return ""
+    return "no read followed a write of its key"
+
+
+def list_unread_keys(history: History, datatype: str) -> Codes:
+    """Return the keys with an acknowledged write that no successful read follows."""
+    accesses = _list_accesses(history, datatype, slice(0, len(history)), None)
+    is_ok = history.outcome[accesses.row] == OK
+    read = accesses.key[accesses.reads & is_ok & _mark_after_write(history, accesses, accesses.writes)]
+    return np.setdiff1d(accesses.key[accesses.writes & is_ok], read)
 
 
 def _reads_after_definite_write(history: History, accesses: _Accesses) -> bool:

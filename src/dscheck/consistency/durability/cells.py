@@ -22,10 +22,11 @@ usable as a dict key that also distinguishes types, such as 1 and True.
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -33,7 +34,7 @@ import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.definitions.register_functions import CAS, OVERWRITES, READS
-from dscheck.histories.history import FAIL, MICRO_KINDS, OK, WRITE, History
+from dscheck.histories.history import ALL, FAIL, MICRO_KINDS, OK, READ, SCAN, WRITE, History
 from dscheck.specifications.bank import account_name, parse_balances, parse_transfer
 from dscheck.specifications.counter import CHANGES
 from dscheck.specifications.equality import typed_key
@@ -120,7 +121,7 @@ def list_cells(history: History, datatype: str) -> Cells:
 
 
 def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]:
-    """Yield the successful reads other than scans, and the other steps unless they failed.
+    """Yield the successful reads, and the other steps unless they failed.
 
     With `skips_early_reads`, the only reads are the final ones. That saves decoding the long results of reads
     of whole collections.
@@ -138,20 +139,26 @@ def _iter_steps(history: History, *, skips_early_reads: bool) -> Iterator[_Step]
     lists = [column.tolist() for column in (rows, history.outcome[rows], history.final[rows], *columns)]
     for row, outcome, is_final, number, key, argument, result in zip(*lists, strict=True):
         function = names[number]
-        is_read = function in _READS
-        if (
-            outcome == FAIL
-            or function == "scan"
-            or (is_read and (outcome != OK or (skips_early_reads and not is_final)))
-        ):
+        is_read = function in _READS or function == _SCAN
+        if outcome == FAIL or (is_read and (outcome != OK or (skips_early_reads and not is_final))):
             continue
         yield _Step(row, function, decode(key), decode(argument), decode(result), outcome == OK, is_final)
 
 
 def _group_by_key(steps: Iterable[_Step]) -> Iterable[list[_Step]]:
-    groups = defaultdict(list)
+    """Return the steps of each key. A final scan reads the keys that it returned, or with ALL every key."""
+    groups, scans = defaultdict(list), []
     for step in steps:
-        groups[typed_key(step.key)].append(step)
+        if step.function != _SCAN:
+            groups[typed_key(step.key)].append(step)
+        elif step.is_final and isinstance(step.result, Mapping | None):
+            scans.append(step)
+    for scan in scans:
+        found = {typed_key(key): value for key, value in (scan.result or {}).items()}
+        for name, group in groups.items():
+            if name in found or scan.key == ALL:
+                read = scan._replace(function=MICRO_KINDS[READ], key=group[0].key, result=found.get(name))
+                insort(group, read, key=attrgetter("row"))
     return groups.values()
 
 
@@ -209,8 +216,11 @@ def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     """
     if not isinstance(initial or (), tuple | frozenset | Mapping):
         raise _NotUnderstoodError
-    changes, elements = defaultdict(list), {}
+    changes, probes, elements = defaultdict(list), defaultdict(list), {}
     for step in steps:
+        if step.function in ("contains", "zscore") and step.is_final:
+            is_present = bool(step.result) if step.function == "contains" else step.result is not None
+            probes[typed_key(step.argument)].append(Access(step.row, int(is_present)))
         if step.function in _READS:
             continue
         if step.function not in (*_ADDS, *_REMOVALS):
@@ -227,7 +237,7 @@ def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
     ]
     initial_counts = Counter(map(typed_key, initial or ()))
     for name, group in changes.items():
-        counts = [Access(row, present[name]) for row, present in reads]
+        counts = [*(Access(row, present[name]) for row, present in reads), *probes[name]]
         yield _build_element(group, elements[name], initial_counts[name], counts)
 
 
@@ -405,6 +415,7 @@ def _list_functions(effect: Effect, *datatypes: str) -> frozenset[str]:
 
 
 _ADDS: Final = _list_functions(Effect.WRITE, "append-list", "set", "sorted-set")
+_SCAN: Final = MICRO_KINDS[SCAN]
 _REMOVALS: Final = _list_functions(Effect.REMOVE, "set", "sorted-set")
 _READS: Final = READS | _list_functions(Effect.READ, "set", "sorted-set", "versioned-kv")
 """The reads of all types that have cells. `READS` has only those that return a whole value."""

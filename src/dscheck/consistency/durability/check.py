@@ -117,6 +117,10 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
     metadata = interpretation.history.metadata
     if not metadata.has_whole_final_reads:
         return result
+    # Without real time, this level compares the final reads with the writes.
+    substitute = get_data_type(result.datatype).final_read_level
+    if not result.history.ordered_in_time and any(one.level == substitute for one in result.level_results):
+        return result
     levels = result.requested_levels
     if not interpretation.decisions.levels and metadata.promised_level:
         # No level was chosen, so use the one that the recorded system promised, such as
@@ -143,11 +147,11 @@ def check_durability(
     if has_deliveries and (_implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels):
         return Durability()
     if reason := _explain_inapplicable(interpretation):
-        return Durability(left_out=_leave_out(reason, levels, may_hide_violation=False))
+        return Durability(left_out=_leave_out(reason, levels))
     if history.final is None:
-        return Durability(left_out=_leave_out("no read is marked as final", levels))
+        return Durability(left_out=_leave_out("no read is marked as final", levels, "mark the final reads"))
     if has_deliveries:
-        return _check_deliveries(history, decisions.datatype, levels)
+        return _check_deliveries(history, decisions.datatype)
     cells, obstacle = list_cells(history, decisions.datatype)
     if decisions.datatype == "bank" and "read-uncommitted" in levels and not _is_total_kept(cells):
         # At this level, a balance may be based on a transfer that was rolled back. So a wrong total does not
@@ -181,13 +185,13 @@ def _explain_inapplicable(interpretation: Interpretation) -> str:
 
 
 def _leave_out(
-    reason: str, levels: Sequence[str], *, may_hide_violation: bool = True
+    reason: str, levels: Sequence[str], remedy: str = "request linearizable"
 ) -> tuple[Omission, ...]:
     """Return the omission of the check, unless one of the levels finds lost writes by itself."""
     if _implies_any(levels, _FINDING_LOSSES):
         return ()
-    remedy = "request linearizable, or remove the hint whole_final_reads"
-    return (Omission("the check for lost writes", 1, reason, remedy, may_hide_violation),)
+    remedy += ", or remove the hint whole_final_reads"
+    return (Omission("the check for lost writes", 1, reason, remedy, may_hide_violation=True),)
 
 
 def _is_total_kept(accounts: Sequence[Cell]) -> bool:
@@ -232,17 +236,17 @@ def _check_cells(history: History, cells: Sequence[Cell], finder: LossFinder) ->
     return Durability(doubts=doubts, warnings=(f"the final reads may be stale: {missing[0].sentence}",))
 
 
-def _check_deliveries(history: History, datatype: str, levels: Sequence[str]) -> Durability:
+def _check_deliveries(history: History, datatype: str) -> Durability:
     """Check a queue or a log, which is durable if it delivers each message at least once.
 
     A missing message is only a doubt if none of the operations in its witness is due.
     """
     [result] = get_data_type(datatype).check_guarantees(history, [_DELIVERY], Limits())
-    if result.verdict is Verdict.UNDECIDED:
-        return Durability(left_out=_leave_out(result.covered, levels))
     if not result.anomalies:
-        unread = [doubt.reason for doubt in result.account.doubts if doubt not in history.account.doubts]
-        return Durability(left_out=_leave_out(unread[0], levels) if unread else ())
+        reasons = [doubt.reason for doubt in result.account.doubts if doubt not in history.account.doubts]
+        reason = result.covered if result.verdict is Verdict.UNDECIDED else next(iter(reasons), "")
+        # No level finds a loss in what was never read.
+        return Durability(left_out=_leave_out(reason, (), "read to the end") if reason else ())
     anomaly = result.anomalies[0]
     rows, sentence = anomaly.witness.operations, anomaly.witness.sentence
     if history.invoked[list(rows)].min(initial=NEVER) >= _find_due_position(history):
@@ -287,8 +291,9 @@ def _doubt_unread(cells: Sequence[Cell]) -> tuple[Doubt, ...]:
     if not keys:
         return ()
     subject = "the object" if cells[0].key is None else f"key {keys[0]}"
-    reason = f"{subject} has an acknowledged write, but no final read"
-    return (Doubt(f"{reason} (one of {len(keys):,} such keys)" if keys[1:] else reason, "record again"),)
+    reason = f"{subject} has an acknowledged write, but no final read after it"
+    remedy = "record again, and read all data at the end"
+    return (Doubt(f"{reason} (one of {len(keys):,} such keys)" if keys[1:] else reason, remedy),)
 
 
 def _doubt_loss(sentence: str) -> Doubt:

@@ -34,10 +34,12 @@ class LossFinder:
         self.registers = RegisterLosses(self._timeline, cells, orders_writes=orders_writes)
 
     def iter_unread(self) -> Iterator[Cell]:
-        """Yield the cells that have an acknowledged write, but no final read."""
+        """Yield the cells that have an acknowledged write, but no final read that ended after it began."""
+        invoked, returned = self._timeline.invoked, self._timeline.returned
         for cell in self._cells:
-            is_written = any(self._timeline.returned[write.row] != NEVER for write in cell.writes)
-            if is_written and not self._timeline.list_final_reads(cell):
+            starts = [invoked[write.row] for write in cell.writes if returned[write.row] != NEVER]
+            ends = (returned[read.row] for read in self._timeline.list_final_reads(cell))
+            if starts and max(ends, default=-1) < max(starts):
                 yield cell
 
     def iter_losses(self, due: int, *, includes_unproven: bool = False) -> Iterator[Loss]:

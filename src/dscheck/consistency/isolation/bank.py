@@ -43,6 +43,7 @@ from dscheck.consistency.level_result import (
     Witness,
     append_undecided_reasons,
     choose_verdict,
+    mark_untested,
     undecided_if_violated,
 )
 from dscheck.consistency.linearizability import check as linearizability
@@ -102,7 +103,6 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
                 algorithm=_ALGORITHM,
                 anomalies=anomalies,
                 warnings=() if anomaly else why_incomparable,
-                vacuous=not (anomaly or balances),
                 seconds=time.process_time() - start,
             )
         )
@@ -115,7 +115,22 @@ def check_levels(history: History, levels: Sequence[str] | None, limits: Limits)
             history, isolation_levels, violations["constant-total"], reasons, limits
         )
     account = _report_unused_reads(history, [*balances, *nil_reads])
-    return [replace(result, account=result.account + account) for result in results]
+    return [
+        mark_untested(
+            replace(result, account=result.account + account),
+            _explain_untested(history, result.level, len(balances)),
+        )
+        for result in results
+    ]
+
+
+def _explain_untested(history: History, level: str, balance_reads: int) -> str:
+    """Return why the history cannot violate a level; empty if it can."""
+    reads = balance_reads + int((history.calls("total") & (history.outcome == OK)).sum())
+    if level == "constant-total" and reads == 1 and _compute_initial_total(history) is None:
+        return "only one total was read, and the initial one is not declared"
+    is_refused = history.calls("transfer") & (history.result == history.values.code(False))
+    return "" if reads or is_refused.any() else "no balance was read"
 
 
 def check_as_object(history: History, check: Callable[[History], list[LevelResult]]) -> list[LevelResult]:

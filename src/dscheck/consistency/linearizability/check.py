@@ -33,6 +33,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_exact_type
+from dscheck.consistency.doubts.tested_writes import explain_unread_writes
 from dscheck.consistency.interpretation.acknowledgements import treat_true_as_acknowledgement
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.passes import Interpretation, interpret_as
@@ -47,6 +48,7 @@ from dscheck.consistency.linearizability.falsifiability import NO_OBSERVATION, e
 from dscheck.consistency.linearizability.transactions import convert_to_operations
 from dscheck.consistency.linearizability.transition_table import TransitionTable
 from dscheck.histories.history import History
+from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import Specification
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
@@ -118,6 +120,9 @@ def check_interpreted(interpretation: Interpretation, level: str, limits: Limits
         if checked.verdict is not Verdict.HOLDS:
             return checked
         reason = explain_unfalsifiable(reading, specification)
+        if not (reason or is_initial_unknown or is_own(specification)):
+            steps = reading if interpretation.history.micro is None else interpretation.history
+            reason = explain_unread_writes(steps, specification.name)
         if reason == NO_OBSERVATION:
             checked = replace(checked, warnings=(*checked.warnings, reason))
         return mark_untested(checked, reason)

@@ -16,7 +16,7 @@ import numpy as np
 from dscheck.consistency.data_types.registry import get_exact_type
 from dscheck.consistency.interpretation.acknowledgements import is_falsifiable
 from dscheck.consistency.interpretation.extras import build_call
-from dscheck.histories.history import History
+from dscheck.histories.history import OK, History
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.specification import REFUSED, Call, OneOf, Specification
 
@@ -26,22 +26,34 @@ _MAX_PROBED_CALLS: Final = 1_000
 
 def explain_unfalsifiable(history: History, specification: Specification) -> str:
     """Return why a history with normalised results is not falsifiable; empty if it may be."""
-    if is_falsifiable(history, specification):
-        return get_exact_type(specification).explain_untested(history)
-    # In a user's type, a call may be impossible although it returns nothing, like a booking of a taken seat.
-    return "" if is_own(specification) and _may_refuse(history, specification) else NO_OBSERVATION
+    if is_own(specification):
+        # A call may be impossible although it returns nothing, like a booking of a taken seat. And without
+        # declarations, a result that never changes may be a mere acknowledgement.
+        is_varied = len(np.unique(history.result[history.outcome == OK])) > 1
+        is_tested = (is_varied and is_falsifiable(history, specification)) or _may_refuse(
+            history, specification
+        )
+        return "" if is_tested else NO_OBSERVATION
+    if not is_falsifiable(history, specification):
+        return NO_OBSERVATION
+    return get_exact_type(specification).explain_untested(history)
 
 
 def _may_refuse(history: History, specification: Specification) -> bool:
-    """Return whether `step` may refuse the calls, had they all succeeded, been repeated or been reordered."""
-    if set(history.functions) <= set(specification.blind):
+    """Return whether `step` may refuse the calls, if they are repeated, reordered or have other results."""
+    observes = is_falsifiable(history, specification)
+    if not observes and set(history.functions) <= set(specification.blind):
         return False
     if len(history) > _MAX_PROBED_CALLS:
         return True
-    calls = [replace(build_call(history, row, specification), result=None) for row in range(len(history))]
-    by_function = (list(group) for _, group in groupby(sorted(calls, key=_get_function), _get_function))
-    repeated = [calls[row] for row in np.repeat(np.arange(len(calls)), 2)]
-    return any(_is_refused(order, specification) for order in (repeated, calls[::-1], *by_function))
+    recorded = [build_call(history, row, specification) for row in range(len(history))]
+    for result in (None, True, False, 0, object()) if observes else (None,):
+        calls = [replace(call, result=result) for call in recorded]
+        by_function = (list(group) for _, group in groupby(sorted(calls, key=_get_function), _get_function))
+        repeated = [call for call in calls for _ in range(2)]
+        if any(_is_refused(order, specification) for order in (repeated, calls[::-1], *by_function)):
+            return True
+    return False
 
 
 def _get_function(call: Call) -> str:

@@ -80,12 +80,15 @@ def check_sets(history: History, levels: Sequence[str]) -> list[LevelResult]:
         "lossless": sets.check_loss,
         "prefix-closed": sets.check_prefixes,
     }
-    return _check_each(
+    results = _check_each(
         history,
         levels,
         lambda level: checks[level](objects),
         warn_of_loss=lambda: _warn_of_loss(objects, levels),
     )
+    is_ordered = any(each_set.has_ordered_adds for each_set in objects)
+    reasons = {"prefix-closed": "" if is_ordered else "no add began after another was acknowledged"}
+    return [mark_untested(result, reasons.get(result.level, "")) for result in results]
 
 
 def check_logs(history: History, levels: Sequence[str]) -> list[LevelResult]:

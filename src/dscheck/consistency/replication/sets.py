@@ -212,8 +212,6 @@ def check_loss(sets: Sequence[GrowOnlySet]) -> Finding:
 def check_prefixes(sets: Sequence[GrowOnlySet]) -> Finding:
     """Check that a read with an element b has all elements that were acknowledged before add(b) began."""
     is_tested = any(each_set.has_added_element(read) for each_set in sets for read in each_set.reads)
-    if is_tested and not any(each_set.has_ordered_adds for each_set in sets):
-        return Finding(inconclusive="no add began after another was acknowledged")
     occurrences = (occurrence for each_set in sets for occurrence in each_set.find_reversals())
     return _summarise(sets, occurrences, None if is_tested else "no read returned an added element")
 

@@ -4,7 +4,7 @@
     bob: read() -> nil
 
 Whichever value bob reads, this satisfies read-your-writes, since no client reads after its own write. Each
-rule here is a necessary condition for a violation, given that reads return values that were written.
+rule here is a necessary condition for a violation, given that no read returns a value before its write.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import numpy as np
 from dscheck.common.formatting import plural
 from dscheck.consistency.definitions.bounds import BoundedLevel, format_span
 from dscheck.consistency.groups import Rows, number_groups, reduce_groups
-from dscheck.histories.history import OK, History
+from dscheck.histories.history import NEVER, OK, History
 from dscheck.histories.values import Codes
 
 _CAUSAL_LEVELS: Final = ("pram", "causal-consistency", "causal-convergence", "causal-memory")
@@ -33,6 +33,7 @@ class AccessPattern:
     history: History
     row: Codes
     key: Codes
+    """Numbered from 0."""
     is_write: Rows
     shows_order: bool
     """Whether results can show the order of writes, as those of lists and compare-and-sets do."""
@@ -41,8 +42,11 @@ class AccessPattern:
     def select(
         cls, history: History, row: Codes, key: Codes, is_write: Rows, *, shows_order: bool
     ) -> AccessPattern:
-        """Keep the accesses of the keys that are written. Those of one row must be in their order."""
-        kept = np.flatnonzero(np.isin(key, key[is_write]))
+        """Keep the writes, and the reads that could see one. The accesses of a row must be in their order."""
+        key = number_groups(key)
+        first_write = reduce_groups(np.minimum, history.invoked[row[is_write]], key[is_write], at=key)
+        ends = history.returned[row] if history.ordered_in_time else NEVER
+        kept = np.flatnonzero(is_write | (first_write < ends))
         kept = kept[np.argsort(history.invoked[row[kept]], kind="stable")]
         return cls(history, row[kept], key[kept], is_write[kept], shows_order)
 
@@ -52,18 +56,18 @@ class AccessPattern:
             return ""
         writes, reads = self.is_write, ~self.is_write
         if not reads.any():
-            return "no key was both written and read"
+            return "no read followed a write of its key"
         match level.name:
             case "read-your-writes":
                 acknowledged = writes & (self.history.outcome[self.row] == OK)
                 if not _precedes(acknowledged, reads, self._process_and_key):
                     return "no client read a key after its own write"
             case "monotonic-reads" if not _precedes(reads, reads, self._process_and_key):
-                return "no client read a written key twice"
+                return "no client read a key twice after it was written"
             case "monotonic-writes" if not _precedes(writes, writes, self._process_and_key):
                 return "no client wrote a key twice"
             case "writes-follow-reads" if not _precedes(reads, writes, self._process):
-                return "no client wrote after reading a written key"
+                return "no client wrote after reading a key that was written"
             case "consistent-prefix" if is_set and not _precedes(writes, writes, self.key):
                 return "no set was changed twice"
             case "bounded-staleness" if not (self.shows_order and _precedes(reads, reads, self.key)):
@@ -72,22 +76,25 @@ class AccessPattern:
                 # One read of a set can show a client's later change without its earlier one.
                 pairs = [(reads | writes, reads), (reads | writes if is_set else reads, writes)]
                 if not any(_precedes(earlier, later, self._process) for earlier, later in pairs):
-                    return "no client made a read and a second call on written keys"
+                    return "no client made another call besides reading a key that was written"
         return ""
 
     def _explain_loose_bounds(self, level: BoundedLevel) -> str:
         """Return why no read could have exceeded the bounds of staleness; empty if one could."""
         reasons, reads = [], ~self.is_write
         if level.versions is not None:
-            key = number_groups(self.key)
-            if np.bincount(key[self.is_write])[key[reads]].max() >= level.versions:
+            last_read = reduce_groups(
+                np.maximum, self.history.returned[self.row[reads]], self.key[reads], at=self.key
+            )
+            is_visible = self.is_write & (self.history.invoked[self.row] < last_read)
+            if not self.history.ordered_in_time or np.bincount(self.key[is_visible]).max() >= level.versions:
                 return ""
-            reasons.append(f"no key that was read has {plural(level.versions, 'write')}")
+            reasons.append(f"no read followed {plural(level.versions, 'write')} of its key")
         if level.time is not None:
             times = self.history.invoke_time
             if not level.time or times is None:
                 return ""
-            starts, key = times[self.row], number_groups(self.key)
+            starts, key = times[self.row], self.key
             first_write = reduce_groups(np.minimum, starts[self.is_write], key[self.is_write], at=key)
             if (starts - first_write)[reads].max() >= level.time:
                 return ""
