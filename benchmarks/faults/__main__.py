@@ -56,7 +56,7 @@ def detect(sources: Sources, tiers: list[str], fault: Fault) -> Detection:
     other_areas = ["tests", *(f"--ignore={area}" for area in fault.areas)]
     with sources.with_fault(fault) as package:
         for tier in tiers:
-            if tier == ".ci/run" and fault.is_in_engine and not sources.passes_engine_tests(fault):
+            if tier == ".ci/run" and not sources.passes_engine_tests(fault):
                 return Detection(tier, "cargo test")
             for selection in (fault.areas, other_areas):
                 if test := find_failure(package, [*_TIERS[tier], *selection]):

@@ -13,19 +13,6 @@ _AREAS: Final = {
     "engine/src/model/": "engine differential search liveness symbolic rules",
     "engine/src/history/": "histories linearizability isolation sessions versioned_kv consistency",
     "engine/src/supervisor/": "simulation",
-    "src/dscheck/_compat/": "compatibility",
-    "src/dscheck/checker/": "notation rules search liveness traces proof mutation monitor symbolic",
-    "src/dscheck/cli/": "cli",
-    "src/dscheck/common/": "cli consistency search",
-    "src/dscheck/consistency/": "consistency linearizability isolation sessions deliveries versioned_kv",
-    "src/dscheck/histories/": "histories",
-    "src/dscheck/models/": "models compatibility",
-    "src/dscheck/recording/": "recording",
-    "src/dscheck/simulation/": "simulation",
-    "src/dscheck/specifications/": "specifications linearizability",
-    "src/dscheck/sweep/": "cli",
-    "src/dscheck/testing/": "testing",
-    "src/dscheck/trace_validation/": "trace_validation",
 }
 """The folders of `tests/` that are most likely to catch a fault in a part of the source."""
 
@@ -43,10 +30,6 @@ class Edit:
 class Fault:
     name: str
     edits: tuple[Edit, ...]
-
-    @property
-    def is_in_engine(self) -> bool:
-        return any(edit.file.startswith("engine/") for edit in self.edits)
 
     @property
     def areas(self) -> list[str]:

@@ -39,11 +39,8 @@ class Sources:
         with TemporaryDirectory(dir=self._folder) as name:
             copy = Path(name)
             shutil.copytree(self.correct, copy / "src")
-            if fault.is_in_engine:
-                with self._engine_with(fault):
-                    self._build_engine(copy / _LIBRARY)
-            else:
-                _write_files(copy, fault.build_files(copy))
+            with self._engine_with(fault):
+                self._build_engine(copy / _LIBRARY)
             yield copy / "src"
 
     def passes_engine_tests(self, fault: Fault) -> bool:
