@@ -85,3 +85,32 @@ def test_each_counter_converges_to_its_own_total(second, verdict):
     ]
     history = [{"process": 0, "call": 2 * at, "return": 2 * at + 1, **call} for at, call in enumerate(calls)]
     assert verify(history, model="counter", consistency=["convergent"]).verdict is verdict
+
+
+@pytest.mark.parametrize("function", ["add", "dec"])
+@pytest.mark.parametrize(
+    ("span", "outcome", "counts"),
+    [
+        ((2, 3), "ok", {1}),
+        ((2, 5), "ok", {0, 1}),
+        ((5, 6), "ok", {0, 1}),
+        ((2, 9), "ok", {0, 1}),
+        ((8, 9), "ok", {0}),
+        ((2, 3), "info", {0, 1}),
+        ((8, 9), "info", {0}),
+        ((2, 3), "fail", {0}),
+    ],
+)
+def test_a_final_read_may_or_may_not_count_an_update_that_overlaps_it(function, span, outcome, counts):
+    """The read lasts from 4 to 7. `counts` says how often it may count the update."""
+    first = {"process": 0, "call": 0, "return": 1, "f": "add", "argument": 10}
+    update = {"process": 1, "call": span[0], "return": span[1], "f": function, "argument": 2}
+    read = {"process": 0, "call": 4, "return": 7, "f": "read", "final": True}
+
+    def is_accepted(result):
+        history = [first, update | {"type": outcome}, read | {"result": result}]
+        return verify(history, model="counter", consistency=["convergent"]).verdict is not Verdict.VIOLATED
+
+    amount = 2 if function == "add" else -2
+    results = (10, 10 + amount // 2, 10 + amount)
+    assert set(filter(is_accepted, results)) == {10 + count * amount for count in counts}

@@ -14,8 +14,8 @@ import time
 import uuid
 from dataclasses import dataclass, field
 from datetime import datetime
-from functools import cache, cached_property, lru_cache
-from types import SimpleNamespace
+from functools import cache, cached_property, lru_cache, partial
+from types import MethodType, SimpleNamespace
 
 import pytest
 
@@ -160,6 +160,22 @@ def test_change_of_an_object_of_setup_is_refused(kind):
         explore(model(make, lambda m, s: change(m.thing)), deadlock=False)
 
 
+@pytest.mark.parametrize("bind", [partial, MethodType])
+def test_an_object_that_only_a_bound_function_holds_is_watched(bind):
+    def is_overdrawn(account, overdraws):
+        account.overdrawn |= overdraws
+        return account.overdrawn
+
+    def wrong(m, s):
+        return m.thing(False) and s.votes == 1
+
+    with pytest.raises(HiddenState, match=r"overdrawn|thing"):
+        explore(
+            model(lambda: bind(is_overdrawn, Account()), lambda m, s: m.thing(s.votes == 2), wrong),
+            deadlock=False,
+        )
+
+
 def test_change_is_refused_by_every_engine(check):
     with pytest.raises(HiddenState, match="overdrawn"):
         check(model(Account, lambda m, s: setattr(m.thing, "overdrawn", s.votes == 2)))
@@ -203,6 +219,13 @@ DRAWS = {
 def test_randomness_and_clocks_are_refused(source):
     with pytest.raises(HiddenState, match=r"count\(s\d\).*(random number|clock).*choose\("):
         explore(model(lambda: random.Random(1), DRAWS[source]), deadlock=False)
+
+
+def test_a_clock_is_refused_although_its_value_is_unused_but_other_functions_of_time_are_not():
+    with pytest.raises(HiddenState, match="clock"):
+        explore(model(step=lambda m, s: time.monotonic()), deadlock=False)
+    harmless = model(step=lambda m, s: (time.gmtime(0), datetime.fromordinal(1)))
+    assert explore(harmless, deadlock=False).states == 9
 
 
 def test_randomness_is_refused_by_every_engine(check):

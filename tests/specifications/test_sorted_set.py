@@ -60,3 +60,9 @@ def test_increments_and_removals() -> None:
     )
     assert allows_when_filled(("zrem", "a", 1), ("zrem", "a", 0), ("zcard", None, 2))
     assert not allows_when_filled(("zrem", "x", 1))
+
+
+def test_a_count_may_be_recorded_as_a_boolean_or_a_float_but_not_as_nil() -> None:
+    assert allows_when_filled(("zadd", ("d", 1), True), ("zadd", ("d", 1), False), ("zcard", None, 4.0))
+    assert not allows_when_filled(("zadd", ("d", 1), False))
+    assert not allows_when_filled(("zrank", "c", None))

@@ -1,0 +1,110 @@
+"""The smallest histories for checks and witnesses that otherwise only generated histories reach."""
+
+from __future__ import annotations
+
+import pytest
+
+from dscheck import Verdict, verify
+from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize
+from dscheck.consistency.interpretation.workloads import ELLE_NAMES
+
+
+def build(*calls: tuple) -> list[dict]:
+    """Build a history of (process, function, argument, result) calls on one key, one after the other."""
+    return [
+        dict(zip(("process", "f", "argument", "result"), call, strict=True))
+        | {"key": "x", "call": 10 * at, "return": 10 * at + 1}
+        for at, call in enumerate(calls)
+    ]
+
+
+def find_anomaly(history, level: str, **options):
+    [anomaly] = verify(history, consistency=[level], **options).level_result(level).anomalies
+    return anomaly
+
+
+@pytest.mark.parametrize(("result", "verdict"), [(None, Verdict.HOLDS), (3, Verdict.VIOLATED)])
+def test_without_updates_even_the_first_read_is_final(result, verdict):
+    history = build((0, "read", None, result))
+    assert verify(history, model="counter", consistency=["convergent"], allow_vacuous=True).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("model", "calls", "contradiction"),
+    [
+        (
+            "set",
+            [(0, "contains", 1, True), (0, "add", 2, None), (0, "read", None, [1, 2])],
+            ("contains", 1, False),
+        ),
+        ("cas-register", [(0, "cas", [5, 1], True), (0, "read", None, 1)], ("cas", [5, 2], True)),
+        (
+            "cas-register",
+            [(0, "read", None, 5), (0, "cas", [5, 1], True), (0, "cas", [1, 5], True)],
+            ("read", None, 1),
+        ),
+        ("counter", [(0, "read", None, 5), (0, "add", 1, None), (0, "read", None, 6)], ("read", None, 5)),
+    ],
+)
+def test_an_unknown_initial_value_explains_the_first_observation_only(model, calls, contradiction):
+    def check(*more, **options):
+        return verify(
+            build(*calls, *more), model=model, consistency=["linearizable"], allow_vacuous=True, **options
+        ).verdict
+
+    assert check(initial="unknown") is Verdict.HOLDS
+    assert check() is not Verdict.HOLDS
+    assert check((0, *contradiction), initial="unknown") is not Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("reader", "is_consistent"), [(1, True), (0, False)])
+def test_another_process_may_still_read_the_unknown_value_that_a_cas_replaced(reader, is_consistent):
+    history = build((0, "read", None, 5), (0, "cas", [5, 1], True), (reader, "read", None, 5))
+    result = verify(history, consistency=["sequentially-consistent"], initial="unknown", allow_vacuous=True)
+    assert (result.verdict is Verdict.HOLDS) == is_consistent
+
+
+def test_no_bound_on_staleness_explains_appends_in_the_wrong_order():
+    history = build((0, "append", 1, None), (1, "append", 2, None), (2, "read", None, [2, 1]))
+    anomaly = find_anomaly(history, "bounded-staleness:k=9")
+    assert (anomaly.name, anomaly.key) == ("version order contradicts real time", "x")
+    assert anomaly.witness.sentence.endswith("has these writes in the opposite order")
+
+
+def test_no_bound_on_staleness_explains_a_read_before_its_write():
+    anomaly = find_anomaly(build((0, "read", None, 1), (1, "write", 1, None)), "bounded-staleness:k=9")
+    assert (anomaly.name, anomaly.key, anomaly.witness.operations) == ("future read", "x", (0, 1))
+
+
+def test_a_bank_without_initial_balances_reports_its_guess():
+    transfer = {"from": 0, "to": 1, "amount": 1}
+    history = build((0, "read", None, [5, 5]), (0, "transfer", transfer, None), (0, "read", None, [4, 6]))
+    guesses = verify(history, model="bank", consistency=["linearizable"]).account.guesses
+    assert ("initial", "any balances that fit the reads") in [(guess.name, guess.value) for guess in guesses]
+
+
+def test_elles_names_are_levels_of_adya_and_cerone():
+    adya = {"pl-1": "read-uncommitted", "pl-2": "read-committed", "pl-2.99": "repeatable-read"}
+    assert ELLE_NAMES.items() >= (adya | {"pl-3": "serializable", "pl-si": "snapshot-isolation"}).items()
+    assert {canonicalize(level) for level in ELLE_NAMES.values()} <= set(LEVELS)
+
+
+def test_a_lost_update_of_a_list_is_reported_as_such():
+    transactions = [[["r", "x", []], ["append", "x", element]] for element in (1, 2)]
+    history = [{"process": at, "txn": txn, "call": at, "return": 9} for at, txn in enumerate(transactions)]
+    assert verify(history, consistency=["read-committed"], allow_vacuous=True).verdict is Verdict.HOLDS
+    assert find_anomaly(history, "snapshot-isolation").everyday == "lost update"
+
+
+def test_a_stale_read_of_a_register_is_an_rw_edge_to_the_write_that_it_missed():
+    transactions = [
+        [["w", "x", 1]],
+        [["r", "x", 1], ["w", "x", 2], ["w", "y", 2]],
+        [["r", "y", 2], ["r", "x", 1]],
+    ]
+    history = [{"process": at, "txn": txn, "call": at, "return": 9} for at, txn in enumerate(transactions)]
+    edges = find_anomaly(history, "read-atomic").witness.edges
+    assert {(edge.source, edge.target, edge.kind, edge.key) for edge in edges} == {
+        (2, 1, "rw", "x"),
+        (1, 2, "wr", "y"),
+    }
