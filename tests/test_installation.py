@@ -77,6 +77,7 @@ def test_missing_rust_is_explained_if_maturin_may_not_install_it(maturin: Mock) 
         load_hook("get_requires_for_build_wheel")()
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("hook", HOOKS)
 @pytest.mark.parametrize(
     ("error", "reason"),

@@ -108,6 +108,7 @@ def test_a_list_of_words_is_recognised(code: str, is_found: bool) -> None:
     assert any(iter_word_lists(ast.parse(code))) == is_found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", RECOGNISERS)
 def test_no_list_of_words_is_outside_the_lexicon(pattern: str) -> None:
     paths = sorted(PACKAGE.glob(pattern))

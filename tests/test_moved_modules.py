@@ -10,6 +10,7 @@ from dscheck._compat.moved import MOVED, current_path
 from dscheck.common.cluster import Cluster
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("former", MOVED)
 def test_former_path_gives_the_same_module(former):
     assert import_module(former) is import_module(current_path(former))

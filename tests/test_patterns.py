@@ -45,7 +45,8 @@ def find_methods(call, text):
     return FUNCTIONS & {*re.findall(rf"\b{name}\.(\w+)", text), *re.findall(r"\)\.(\w+)$", line)}
 
 
-@pytest.mark.sampled(276, ci=31)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=31)
 @pytest.mark.parametrize(("pattern", "methods"), list(collect_patterns()))
 def test_pattern_is_linear(pattern, methods):
     is_anchored = methods and methods <= {"match", "fullmatch"}  # an unknown use counts as a search

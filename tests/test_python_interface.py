@@ -133,6 +133,7 @@ def test_completion_shows_every_public_name() -> None:
     assert set(dscheck.__all__) <= set(dir(dscheck))
 
 
+@pytest.mark.slow
 def test_both_outcomes_are_shown_in_notebooks() -> None:
     for outcome in (verify(STALE), explore("lost_update")):
         assert outcome.to_html().startswith("<!doctype html>")

@@ -251,6 +251,7 @@ def test_no_empty_packages() -> None:
         assert len(list(folder.iterdir())) > 1, f"{folder.relative_to(ROOT)} is empty"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", models.names())
 def test_every_model_has_mutants_and_pinned_counts(name: str) -> None:
     model = load(name)

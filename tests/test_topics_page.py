@@ -24,7 +24,8 @@ SEARCHES = [row for row in ROWS if row[1][0] == "explore" and not row[2].startsw
 """Without the fallacies, which test_documents.py runs."""
 
 
-@pytest.mark.sampled(80, ci=11)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=11)
 @pytest.mark.parametrize(("arguments", "violated"), [pytest.param(*r[1:], id=r[1][3]) for r in SEARCHES])
 def test_search_violates_the_listed_property(arguments: list[str], violated: str) -> None:
     result = dscheck(*arguments)
@@ -63,6 +64,7 @@ def test_histories_get_the_listed_verdicts(tmp_path: Path) -> None:
         assert "; sorted-set" in dscheck("verify", "scores.jsonl").output
 
 
+@pytest.mark.slow
 def test_catalogue_commands_succeed() -> None:
     commands = [arguments for _, arguments, _ in ROWS if arguments[0] == "models"]
     assert commands

@@ -19,7 +19,7 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.versioned_kv.workload import Settings
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(35)
 @pytest.mark.parametrize("name", BUGS)
 def test_brute_force_rejects_exactly_the_buggy_script(name: str) -> None:
     bug = BUGS[name]

@@ -168,6 +168,7 @@ def test_depth_that_leaves_out_an_action_is_undecided() -> None:
     )
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("arguments", "code", "text"),
     [
@@ -185,6 +186,7 @@ def test_usage_errors(arguments: str, code: int, text: str) -> None:
     assert (result.exit_code, text in result.output) == (code, True), result.output
 
 
+@pytest.mark.slow
 def test_runs_are_written_as_itf_and_replace_only_earlier_runs() -> None:
     assert dscheck("conform", "conform_lock.py", "--itf", "runs").exit_code == 0
     Path("runs/notes.txt").write_text("mine")

@@ -65,6 +65,7 @@ def test_formats_are_listed() -> None:
     assert any(line.startswith("parquet ") and line.endswith("(read)") for line in lines)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("options", "code", "message"),
     [
@@ -88,6 +89,7 @@ def test_invalid_options_are_rejected(log: Path, options: list[str], code: int, 
     assert message in " ".join(result.stderr.split())
 
 
+@pytest.mark.slow
 def test_input_is_not_overwritten(log: Path) -> None:
     link = log.with_name("link.log")
     link.symlink_to(log)
@@ -118,6 +120,7 @@ def test_order_time_accepts_unsorted_lines(tmp_path: Path) -> None:
     assert dscheck("convert", file, target, "--order", "time").exit_code == 0
 
 
+@pytest.mark.slow
 def test_warnings_of_the_reader_are_shown(tmp_path: Path) -> None:
     table, target = tmp_path / "run.csv", tmp_path / "run.jsonl"
     table.write_text("client,op,value,colour\n7,write,1,red\n", "utf-8")

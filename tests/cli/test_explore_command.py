@@ -264,6 +264,7 @@ def test_durations_sizes_and_integers_are_parsed() -> None:
             convert(text)
 
 
+@pytest.mark.slow
 def test_diagrams_need_a_trace_and_a_page_does_not(tmp_path: Path) -> None:
     page, diagram = tmp_path / "page.html", tmp_path / "trace.mmd"
     done = dscheck("explore", "two_phase_commit", "--html", page, "--mermaid", diagram)
@@ -285,6 +286,7 @@ def test_symmetry_reports_the_reduction_or_why_it_is_impossible() -> None:
     assert "--symmetry on: symmetry reduction is not possible: coverage needs every state" in refused.stderr
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("parameter", "flag"),
     [

@@ -58,7 +58,7 @@ CASES = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("problem", CASES)
 def test_the_option_in_a_message_settles_it(tmp_path, problem):
     text, answers = CASES[problem]
@@ -73,6 +73,7 @@ def test_the_option_in_a_message_settles_it(tmp_path, problem):
     assert "Usage:" not in followed.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "options"),
     [

@@ -69,6 +69,7 @@ def test_large_states_are_truncated(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_networkx_reads_the_graphml(tmp_path: Path) -> None:
     file = tmp_path / "graph.graphml"
     assert dscheck("graph", "two_phase_commit", "--nodes", "2", "--graphml", file).exit_code == 0

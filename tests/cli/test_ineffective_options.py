@@ -33,6 +33,7 @@ def find_warnings(command, option, case):
     return list(describe_ineffective_options(ctx, values))
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", NAMES)
 def test_each_declared_case_warns_and_needs_all_its_conditions(name):
     command, cases = list_all_cases(name)
@@ -84,6 +85,7 @@ def test_the_declared_options_of_explore_really_change_nothing():
             assert result == search(*others)[1]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("arguments", "warning"),
     [

@@ -56,7 +56,7 @@ def read_contents(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in files}
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(20)
 @pytest.mark.parametrize(
     "command",
     [
@@ -139,6 +139,7 @@ def test_a_converted_history_keeps_links_and_goes_to_standard_output(here: Path)
     assert "1 operation" in result.stderr
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("name", ["nowhere/x.json", "folder", f"{'x' * 300}.json", "loop"])
 def test_unwritable_output_is_refused_before_the_search(here: Path, name: str) -> None:
     os.symlink("loop", "loop")

@@ -68,6 +68,7 @@ def test_file_may_import_a_sibling(tmp_path: Path) -> None:
     assert load(str(file)).__name__ == "Mine"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("text", "message"),
     [

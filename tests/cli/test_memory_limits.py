@@ -117,6 +117,7 @@ def test_commands_have_a_default_memory_limit(history, monkeypatch, command):
     assert "the memory limit was reached" in " ".join(result.output.split())
 
 
+@pytest.mark.slow
 def test_verify_has_a_default_memory_limit(history, monkeypatch):
     # small, so only the search enforces the limit
     [level_result] = verify(build_hard_history(40), model=Slow()).level_results

@@ -9,7 +9,7 @@ import pytest
 from command import dscheck
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     ("command", "model"),
     [
@@ -30,6 +30,7 @@ def test_case_and_hyphen_variants_are_accepted(command: str, model: str) -> None
     assert result.output.startswith(f"{model} ")
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("command", "message"),
     [

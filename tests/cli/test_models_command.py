@@ -60,7 +60,7 @@ def test_search_finds_models_by_keyword(query: list[str], model: str, mutant: st
     assert mutant is None or second.startswith(f"  {mutant} ")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ["xylophone", "the", ""])
 def test_search_rejects_unknown_and_common_words(query: str) -> None:
     refused = dscheck("models", "--search", query)

@@ -76,6 +76,7 @@ def test_survivor_is_listed_and_fails_the_command(door: Path) -> None:
     assert "opens is never reached" in dscheck("mutate", door, "--verbose").stdout
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("old", "new", "status", "text"),
     [
@@ -104,6 +105,7 @@ def test_comment_with_a_reason_accepts_a_survivor(
     assert (result.exit_code, text in result.stdout) == (status, True), result.output
 
 
+@pytest.mark.slow
 def test_only_selects_mutants(door: Path) -> None:
     result = dscheck("mutate", door, "--only", "is_open")
     assert (result.exit_code, "1 mutant (not selected)" in result.stdout) == (0, True)

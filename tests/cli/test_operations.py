@@ -10,6 +10,7 @@ import pytest
 from command import dscheck
 
 
+@pytest.mark.slow
 def test_linearizability_violation_is_reported_and_replayed(tmp_path: Path) -> None:
     file = tmp_path / "result.json"
     result = dscheck("explore", "single_copy_register", "--servers", 2, "--json", file)

@@ -26,7 +26,7 @@ OPTIONS = {
 }
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("value", HUGE, ids=lambda value: value[:9])
 @pytest.mark.parametrize("command", OPTIONS)
 def test_every_number_has_a_limit(command: str, value: str) -> None:
@@ -42,7 +42,7 @@ def test_memory_sizes_have_limits(amount: str) -> None:
         assert dscheck(command, "voting", "--memory", amount).exit_code == 2
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(18)
 @pytest.mark.parametrize(
     "limits",
     [
@@ -60,6 +60,7 @@ def test_extreme_valid_values_are_accepted(limits: tuple[object, ...], engine: s
     assert dscheck("explore", "two_phase_commit", *limits, "--engine", engine).exit_code in (0, 3)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("words", [["-"], ["--", "--"], [""], ["."], [":"], [".py"], ["x.py:"]])
 @pytest.mark.parametrize("command", ["explore", "prove", "graph"])
 def test_malformed_model_names_are_rejected(command: str, words: list[str]) -> None:

@@ -27,6 +27,7 @@ def saved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_unchanged_model_still_fails(saved: Path) -> None:
     result = dscheck("replay", saved)
     assert result.exit_code == 1
@@ -37,6 +38,7 @@ def test_unchanged_model_still_fails(saved: Path) -> None:
     assert lines[-1] == "       c.height = 4"
 
 
+@pytest.mark.slow
 def test_changed_model_reports_the_step_that_no_longer_applies(saved: Path) -> None:
     model = saved.with_name("ladder.py")
     model.write_text(model.read_text("utf-8").replace("choose((1, 2))", "1"), "utf-8")
@@ -47,6 +49,7 @@ def test_changed_model_reports_the_step_that_no_longer_applies(saved: Path) -> N
     assert lines[2] == "  stopped   step 1: climb(c1) can no longer choose 2"
 
 
+@pytest.mark.slow
 def test_moved_model_needs_the_model_option(saved: Path) -> None:
     saved.with_name("ladder.py").rename(saved.with_name("moved.py"))
     assert dscheck("replay", saved).exit_code == 4
@@ -87,6 +90,7 @@ def test_step_mode_moves_forwards_and_backwards(saved: Path) -> None:
     assert dscheck("replay", saved, "--step", "--as-test").exit_code == 2
 
 
+@pytest.mark.slow
 def test_writes_diagrams(saved: Path) -> None:
     files = {name: saved.with_suffix(f".{name}") for name in ("html", "mermaid", "dot")}
     options = [part for name, file in files.items() for part in (f"--{name}", file)]
@@ -107,7 +111,7 @@ def test_replays_a_catalogue_mutant(tmp_path: Path) -> None:
     assert "  step 5: commit(tm1) is not enabled" in result.output
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("change", "message"),
     [

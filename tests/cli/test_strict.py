@@ -94,6 +94,7 @@ def test_every_command_that_accepts_doubts_can_be_strict():
         assert ("--strict" in flags) == ("--allow-vacuous" in flags or name == "prove"), name
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     "command",
     [
@@ -127,7 +128,7 @@ def test_the_opposite_keywords_are_refused(call):
         call(strict=True, allow_vacuous=True)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_explore_is_undecided_after_a_warning(engine):
     assert dscheck("explore", "bits.py:Idle", "--engine", engine).exit_code == 0
@@ -138,6 +139,7 @@ def test_explore_is_undecided_after_a_warning(engine):
     assert "<error" in Path("out.xml").read_text()
 
 
+@pytest.mark.slow
 def test_explore_accepts_a_selection_and_keeps_a_violation():
     assert dscheck("explore", "bits.py:Bit", "--strict", "--property", "is_bit").exit_code == 0
     violated = dscheck("explore", "bits.py:Broken", "--strict", "--property", "is_bit")
@@ -145,6 +147,7 @@ def test_explore_accepts_a_selection_and_keeps_a_violation():
     assert (violated.exit_code, mentions) == (1, ["repeat"])
 
 
+@pytest.mark.slow
 def test_a_model_keeps_its_parameter():
     own = dscheck("explore", "bits.py:Flagged", "--strict", "--allow-vacuous")
     assert (own.exit_code, "strict True" in own.output) == (0, True)
@@ -155,7 +158,7 @@ def test_a_model_keeps_its_parameter():
     assert prove(Checked, strict=True).params == {"strict": True}
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second", "status"),
     [
@@ -201,6 +204,7 @@ def test_mutate_counts_its_own_warnings_and_those_of_the_original():
     assert (idle.exit_code, IDLE in output, "leaves nothing" in output) == (3, True, False)
 
 
+@pytest.mark.slow
 def test_follow_is_undecided_if_a_field_is_not_used():
     Path("plain.jsonl").write_text(json.dumps({"action": "flip", "value": 1}))
     Path("more.jsonl").write_text(json.dumps({"action": "flip", "value": 1, "colour": "red"}))
@@ -260,6 +264,7 @@ def test_verify_accepts_what_jepsen_always_writes():
     assert (result.exit_code, "from the nemesis" in result.output) == (0, True), result.output
 
 
+@pytest.mark.slow
 def test_verify_needs_unused_input_to_be_ignored():
     Path("logs").mkdir()
     Path("logs/table.csv").write_text(TABLE)

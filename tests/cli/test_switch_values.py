@@ -31,6 +31,7 @@ def _in_folder_with_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     Path("jobs.py").write_text(MODEL)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("command", "exit_code", "message"),
     [

@@ -63,7 +63,7 @@ def test_code_from_elsewhere_has_to_be_named(saved: Path) -> None:
     assert dscheck("replay", saved, "--model", saved.with_name("model.py")).exit_code == 1
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(
     "origin",
     [
@@ -97,6 +97,7 @@ def test_subfolders_of_home_are_not_trusted(saved: Path, monkeypatch: pytest.Mon
     assert dscheck("replay", saved).exit_code == 1
 
 
+@pytest.mark.slow
 def test_generated_test_escapes_text_from_the_saved_result(saved: Path) -> None:
     result = json.loads(saved.read_text("utf-8"))
     result["sentence"] = "harmless\nimport os"

@@ -56,6 +56,7 @@ def test_satisfied_level_exits_with_0(stale: Path) -> None:
     assert "stale.jsonl is read-your-writes" in result.output
 
 
+@pytest.mark.slow
 def test_checks_all_levels_unless_some_are_requested(skew: Path) -> None:
     all_levels = dscheck("verify", skew)
     assert all_levels.exit_code == 1
@@ -153,6 +154,7 @@ def test_order_and_truncated_options_accept_damaged_input(tmp_path: Path) -> Non
     assert dscheck("verify", file, "--truncated").exit_code == 1
 
 
+@pytest.mark.slow
 def test_time_limit_never_gives_holds(tmp_path: Path) -> None:
     """Many concurrent clients and few distinct values make this queue history hard to check."""
     lines = [
@@ -192,6 +194,7 @@ def save_run(folder: Path, description: str) -> Path:
     return folder
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("run", "name"),
     [
@@ -216,6 +219,7 @@ def test_the_check_of_a_folder_names_the_level_of_its_run(
     assert (advised.exit_code, "the run asked" in advised.output) == (0, False)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "description",
     [

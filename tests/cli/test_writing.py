@@ -21,6 +21,7 @@ def explore(file: Path | str) -> int:
     return dscheck("explore", "two_phase_commit", "--json", file).exit_code
 
 
+@pytest.mark.slow
 def test_a_link_stays_a_link(tmp_path: Path) -> None:
     real, link = tmp_path / "real.json", tmp_path / "link.json"
     link.symlink_to(real)
@@ -29,6 +30,7 @@ def test_a_link_stays_a_link(tmp_path: Path) -> None:
     assert json.loads(real.read_text("utf-8"))["verdict"] == "holds"
 
 
+@pytest.mark.slow
 def test_a_pipe_is_written_to(tmp_path: Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
@@ -41,11 +43,13 @@ def test_a_pipe_is_written_to(tmp_path: Path) -> None:
     assert stat.S_ISFIFO(pipe.stat().st_mode)
 
 
+@pytest.mark.slow
 def test_devices_are_not_replaced() -> None:
     assert explore("/dev/null") == 0
     assert stat.S_ISCHR(os.stat("/dev/null").st_mode)
 
 
+@pytest.mark.slow
 def test_dash_writes_to_standard_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = dscheck("explore", "two_phase_commit", "--json", "-")

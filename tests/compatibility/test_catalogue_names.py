@@ -40,6 +40,7 @@ def list_checked(result):
     return [str(checked.name) for checked in result.properties]
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", read_table())
 def test_each_former_name_is_an_alias_of_the_current_one(name):
     module = models.module(name)
@@ -53,6 +54,7 @@ def test_each_former_name_is_an_alias_of_the_current_one(name):
         assert any(members[former] is members.get(current) for members in having), former
 
 
+@pytest.mark.slow
 def test_a_mutant_is_found_by_its_former_name():
     assert BelievesTheLastToCome is NoVersionCheck
     assert model_class("BelievesTheLastToCome") is NoVersionCheck
@@ -60,6 +62,7 @@ def test_a_mutant_is_found_by_its_former_name():
     assert dscheck("explore", "webhook_delivery", "--mutant", "BelievesTheLastToCome").exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_property_is_selected_and_compared_by_its_former_name():
     result = explore("webhook_delivery:GivesUp", properties=["in_step"])
     assert list_checked(result) == ["in_step"]
@@ -76,6 +79,7 @@ def run_for_json(*arguments):
     return json.loads(dscheck(*arguments, "--json", "-").stdout)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [
@@ -96,6 +100,7 @@ def test_what_is_selected_by_a_former_name_is_reported_under_it(command, tmp_pat
         assert explore("BelievesTheLastToCome").model == "BelievesTheLastToCome"
 
 
+@pytest.mark.slow
 def test_json_has_the_former_name_beside_each_renamed_one():
     data = explore(NoVersionCheck).to_json()
     assert (data["model"]["name"], data["model"]["former_name"]) == (
@@ -160,6 +165,7 @@ def test_an_override_is_called_under_either_name(name, place, monkeypatch):
         assert explore(cls).states == STATES
 
 
+@pytest.mark.slow
 def test_an_overridden_action_is_one_action_with_the_users_name():
     class Mine(WebhookDelivery):
         def tell(self, s, version):
@@ -217,6 +223,7 @@ def test_a_new_name_does_not_capture_a_users_member(cls):
     assert (result.verdict, result.states) == (Verdict.HOLDS, STATES)
 
 
+@pytest.mark.slow
 def test_a_users_property_does_not_replace_a_renamed_one():
     assert {"converges", "in_step"} <= set(list_checked(explore(OwnProperty)))
 
@@ -247,6 +254,7 @@ def test_a_helper_that_may_be_an_override_is_one_with_a_warning():
     assert "OwnHelper.is_newer does not override" in str(explore(OwnHelper))
 
 
+@pytest.mark.slow
 def test_setup_may_replace_a_method_under_its_former_name():
     class Mine(WebhookDelivery):
         def setup(self):
@@ -256,6 +264,7 @@ def test_setup_may_replace_a_method_under_its_former_name():
     assert explore(Mine).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_logs_stories_and_regression_tests_may_use_former_names():
     log = [{"action": "change"}, {"action": "tell", "args": ["service1", 1]}]
     assert follow(WebhookDelivery, log).verdict is Verdict.HOLDS
@@ -265,13 +274,14 @@ def test_logs_stories_and_regression_tests_may_use_former_names():
     assert retraced.obstacle is None
 
 
+@pytest.mark.slow
 def test_a_log_may_name_a_message_by_its_former_class():
     hidden = [method.name for method in Raft().declared("action")] + ["on_request_vote", "on_vote"]
     log = [{"action": "on_append", "node": "s2", "message": {"type": "Append", "term": 1}}]
     assert follow(Raft(nodes=2), log, hidden=hidden, max_hidden=6).verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(49)
 @pytest.mark.parametrize("name", counterexamples.list_names(RELEASE))
 def test_a_saved_counterexample_is_followed_to_its_end(name, tmp_path):
     saved = counterexamples.read(RELEASE, name)
@@ -281,6 +291,7 @@ def test_a_saved_counterexample_is_followed_to_its_end(name, tmp_path):
     assert result.verdict is Verdict.HOLDS, str(result)
 
 
+@pytest.mark.slow
 def test_a_checkpoint_with_former_names_resumes(tmp_path):
     options = {"properties": ["in_step"], "checkpoint": tmp_path}
     assert explore(NoVersionCheck, states=50, **options).stop == "states"

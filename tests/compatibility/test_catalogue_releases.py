@@ -50,7 +50,7 @@ def test_a_checkpoint_with_blind_updates_resumes_twice(tmp_path):
     assert explore("lamport_mutex", checkpoint=folder).levels == explore("lamport_mutex").levels
 
 
-@pytest.mark.sampled(101)
+@pytest.mark.sampled(303)
 @each(counterexamples.list_names)
 def test_a_counterexample_replays_step_by_step(release, name):
     saved = counterexamples.read(RELEASES / release, name)

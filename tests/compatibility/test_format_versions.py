@@ -73,6 +73,7 @@ def test_a_damaged_file_is_named_and_left_alone(stored):
         assert file.read_bytes() == damage(intact)
 
 
+@pytest.mark.slow
 def test_a_newer_version_is_refused(stored):
     file, command = stored
     name, number = json.loads(file.read_bytes())["schema"].split("/")
@@ -91,6 +92,7 @@ def test_a_file_without_a_version_has_the_first(stored):
     assert dscheck(*command).exit_code == expected != 4
 
 
+@pytest.mark.slow
 def test_a_newer_journal_is_not_opened(tmp_path):
     explore("two_phase_commit", states=5, checkpoint=tmp_path)
     update(tmp_path / "search.json", journal="dscheck.journal/2")

@@ -33,6 +33,7 @@ class Tagged(KeyValue):
         return super().step(state, call)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("amount", "exit_code"), [(2, 0), (3, 1)])
 @pytest.mark.parametrize("fill", ["fill", "put"])
 def test_the_value_column_is_the_argument_of_take(tmp_path, fill, amount, exit_code):
@@ -43,6 +44,7 @@ def test_the_value_column_is_the_argument_of_take(tmp_path, fill, amount, exit_c
         assert verify(source, model=Bucket()).exit_code == exit_code
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("second", "exit_code"), [(2, 0), (1, 1)])
 def test_the_value_column_is_the_result_of_take_in_a_queue(tmp_path, second, exit_code):
     table = tmp_path / "run.csv"

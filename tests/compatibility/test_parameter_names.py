@@ -103,6 +103,7 @@ def test_later_flags_go_to_the_model(name):
     assert result_of("resume", "kept", "--states", 99)["covered"]["states"] == 6
 
 
+@pytest.mark.slow
 def test_a_switch_does_not_swallow_the_model_or_the_mutant():
     model = model_with("symmetry", False)
     found = result_of("explore", "--symmetry", model, "--dscheck-symmetry", "off")
@@ -119,6 +120,7 @@ def test_a_sweep_sets_the_parameter(name, flag):
     assert [one["result"]["covered"]["states"] for one in table["searches"]] == [3, 4]
 
 
+@pytest.mark.slow
 def test_a_synonym_does_not_capture_a_parameter():
     assert "has 3 states" in dscheck("graph", model_with("states"), "--states", 2).output
     for name in ("jobs", "limit"):

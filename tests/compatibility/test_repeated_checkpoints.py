@@ -98,6 +98,7 @@ def test_the_sizes_of_the_levels_are_read_from_a_journal() -> None:
     assert sum(read_level_sizes(FILES / "checkpoint-containers-symmetry" / "journal")) == 230  # orbits
 
 
+@pytest.mark.slow
 def test_other_counts_are_refused_and_the_folder_is_left_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -44,6 +44,7 @@ def test_each_change_names_properties_of_its_model():
         assert {new for change in changes for new in change.new_properties} <= declared, name
 
 
+@pytest.mark.slow
 def test_an_old_checkpoint_resumes_against_the_model_as_it_was(tmp_path):
     folder = extract(FIRST, "idempotent_receiver", tmp_path)
     for _ in range(2):
@@ -56,7 +57,7 @@ def test_an_old_checkpoint_resumes_against_the_model_as_it_was(tmp_path):
     assert json.loads((folder / "search.json").read_bytes())["schema"] == "dscheck.checkpoint/2"
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("revision", "states"), [(1, 44), (2, 2_236)])
 def test_checkpoints_and_results_name_their_revision(revision, states, tmp_path):
     first = explore(at_revision(IdempotentReceiver, revision), states=20, checkpoint=tmp_path)
@@ -85,6 +86,7 @@ def test_a_revision_that_does_not_exist_is_an_error(model, revision):
         at_revision(model, revision)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", [FIRST, SECOND], ids=lambda path: path.name)
 @pytest.mark.parametrize("command", ["resume kept", "explore ./lamp.py:Lamp --checkpoint kept"])
 def test_the_checkpoint_of_a_changed_model_is_left_as_it_was(release, command, tmp_path, monkeypatch):
@@ -106,6 +108,7 @@ def test_the_checkpoint_of_a_changed_model_is_left_as_it_was(release, command, t
     assert dscheck("explore", *offered, "--states", 100).exit_code == 1
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("arguments", ["raft --nodes 2", "raft --depth 3", "paxos"])
 def test_the_checkpoint_of_another_search_is_left_as_it_was(arguments, tmp_path):
     folder = extract(FIRST, "raft", tmp_path)
@@ -122,6 +125,7 @@ def old_counterexample(tmp_path):
     return tmp_path / "bug.json"
 
 
+@pytest.mark.slow
 def test_an_old_counterexample_replays_with_a_note(old_counterexample):
     done = dscheck("replay", old_counterexample, "--html", old_counterexample.with_name("page.html"))
     assert (done.exit_code, NOTE in done.output) == (1, True)
@@ -130,6 +134,7 @@ def test_an_old_counterexample_replays_with_a_note(old_counterexample):
     assert (fixed.exit_code, "the violation no longer occurs" in fixed.output) == (3, True)
 
 
+@pytest.mark.slow
 def test_the_regression_test_of_an_old_counterexample_fails(old_counterexample, tmp_path):
     (tmp_path / "generated.py").write_text(dscheck("replay", old_counterexample, "--as-test").stdout, "utf-8")
     [test] = (value for name, value in runpy.run_path(tmp_path / "generated.py").items() if "test_" in name)

@@ -19,7 +19,7 @@ ANSWERS = {
 }
 
 
-@pytest.mark.sampled(71)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)  # a sweep reuses no result that had another one
@@ -28,6 +28,7 @@ def test_a_stored_file_gives_the_same_answer(name, request, monkeypatch):
     assert answer(RELEASES / name) == ANSWERS[name]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("old", "new", "exit_code"),
     [("A small model for", "# Reworded.\n\nA lamp for", 0), ('"white", "yellow"', '"yellow"', 4)],

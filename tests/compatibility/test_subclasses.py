@@ -48,7 +48,7 @@ def left_out(result):
     return [omission.what for omission in result.account.left_out]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 def test_an_advisory_property_that_fails_is_left_out_and_listed(engine):
     result = explore(KeepsAll, engine=engine, losses=0, duplicates=0)
@@ -95,6 +95,7 @@ def test_an_advisory_property_may_raise():
     assert (result.verdict, left_out(result)) == (Verdict.HOLDS, ["within_window"])
 
 
+@pytest.mark.slow
 def test_a_required_property_is_left_out_if_it_calls_what_the_subclass_has_changed():
     class Removed(ThreePhaseCommit):
         nobody_waits = None
@@ -121,6 +122,7 @@ def test_a_checkpoint_resumes_without_the_advisory_property_that_failed(tmp_path
     )
 
 
+@pytest.mark.slow
 def test_a_proof_leaves_out_an_advisory_property_that_fails():
     class Borrows(Bulkhead):
         def setup(self) -> None:
@@ -155,6 +157,7 @@ class Incomparable(int):
         raise NotImplementedError
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cls", [KeepsAll, Raises])
 def test_follow_leaves_out_an_advisory_property_that_fails(cls, tmp_path):
     model, log = cls(losses=0, duplicates=0), tmp_path / "saved.json"
@@ -228,6 +231,7 @@ def test_a_violation_in_a_corrected_model_names_the_former_revision():
     assert explore(at_revision(ShortWait, 1))
 
 
+@pytest.mark.slow
 def test_a_mutant_is_caught_by_the_property_that_it_names():
     class Base(KeepsAll):
         pass
@@ -278,6 +282,7 @@ def test_a_bug_is_found_in_the_former_revision():
     assert (result.finding.name, result.origin.revision) == ("election_safety", 1)
 
 
+@pytest.mark.slow
 def test_an_override_of_a_new_helper_stays_an_override():
     class NeverCommits(Server):
         def commit_up_to(self, index: int) -> None:
@@ -379,6 +384,7 @@ def test_a_new_parameter_or_a_stored_file_selects_the_latest_revision(tmp_path):
     assert (resumed.stop, resumed.origin.revision) == ("states", 2)
 
 
+@pytest.mark.slow
 def test_a_node_keeps_a_constant_whose_name_a_later_revision_added():
     class Mine(Raft):
         def setup(self) -> None:
@@ -444,6 +450,7 @@ def test_new_properties_do_not_prevent_symmetry_reduction(name, names):
     assert not explore(name).account.left_out
 
 
+@pytest.mark.slow
 def test_symmetry_reduction_does_not_leave_out_a_subclass_s_own_property():
     class Own(ThreePhaseCommit):
         @eventually

@@ -113,6 +113,7 @@ def test_the_error_of_a_conditional_write_may_be_a_refusal(tmp_path, options, st
         assert verify(path, **options).verdict is verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", ["BadVersion", "wrong last sequence: 12", "key 'k' isn't at [rev=2]?"])
 def test_the_advice_for_an_unknown_error_settles_it(tmp_path, error):
     assert follow_advice(write_table(tmp_path, CONDITIONAL, *list_conditional_writes(2, "error", error))) == [
@@ -136,6 +137,7 @@ def test_a_write_in_a_log_without_refusals_succeeded_or_was_refused(tmp_path, la
     assert verify(path).verdict is verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("time", ["0", "-1", "-5"])
 @pytest.mark.parametrize(("found", "exit_codes"), [("v", [1, 0]), ("", [0, 1])])
 def test_expire_without_a_positive_time_deletes_or_persists(tmp_path, time, found, exit_codes):
@@ -152,6 +154,7 @@ def test_advice_on_a_time_to_live_does_not_repeat_the_option(tmp_path):
         read(write_table(tmp_path, "conn,command,key,arg,reply", *rows), columns="ttl=arg:s")
 
 
+@pytest.mark.slow
 def test_push_and_pop_may_be_those_of_a_queue(tmp_path):
     rows = ("client,op,value", "a,push,1", "a,push,2", "a,pop,1")
     assert follow_advice(write_table(tmp_path, *rows, "a,pop,2")) == [1, 0]

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from consistency.builders import build_sequential
 from dscheck import Verdict, verify
 from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize
+from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
+from dscheck.specifications.register import Register
+from dscheck.specifications.specification import Call
 
 
 def build(*calls: tuple) -> list[dict]:
@@ -108,3 +114,27 @@ def test_a_stale_read_of_a_register_is_an_rw_edge_to_the_write_that_it_missed():
         (2, 1, "rw", "x"),
         (1, 2, "wr", "y"),
     }
+
+
+def test_an_undecided_level_is_open_only_if_it_could_move_the_boundary():
+    result = verify(build((0, "write", 1, None), (0, "write", 2, None), (1, "read", None, 1)))
+    verdicts = {
+        "serializable": Verdict.UNDECIDED,
+        "read-committed": Verdict.VIOLATED,
+        "read-uncommitted": Verdict.UNDECIDED,
+    }
+    results = [replace(result.level_results[0], level=name, verdict=each) for name, each in verdicts.items()]
+    result = replace(result, level_results=tuple(results), weakest_violated=("read-committed",))
+    assert result.undecided_weaker == ("read-uncommitted",)
+
+
+@pytest.mark.parametrize(("knows_processes", "process"), [(True, "a"), (False, None)])
+def test_a_specification_gets_the_process_of_a_call_only_if_it_declares_so(knows_processes, process):
+    specification = type("Own", (Register,), {"knows_processes": knows_processes})()
+    history = build_sequential(("a", "read", None, 1))
+    assert build_call(history, 0, specification) == Call("read", None, 1, process)
+
+
+def test_versions_may_be_guessed_reusable_although_no_write_succeeded():
+    history = build((0, "put", {"value": 1, "if_version": 7}, {"succeeded": False}), (0, "get", None, None))
+    assert verify(history, model="versioned-kv", allow_vacuous=True).verdict is Verdict.HOLDS

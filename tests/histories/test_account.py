@@ -39,7 +39,7 @@ def test_unrelated_column_of_bits_is_listed_and_not_used(save_file):
     assert "\n  left out  column node (not used)\n" in run.output
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize(
     ("column", "rows", "expected"),
     [
@@ -73,6 +73,7 @@ def test_delete_that_found_nothing_is_checked_among_events(key, expected, save_f
     assert get_verdict(save_file(f"type,client,op,key,value,status\n{rows}")) == expected
 
 
+@pytest.mark.slow
 def test_empty_role_declares_that_no_column_has_it(save_file):
     path = save_file(make_csv("op,key,value,health", "put,a,1,ok", "get,a,1,ok", "get,a,7,error"))
     assert "--columns outcome= if" in dscheck("verify", path).output
@@ -80,6 +81,7 @@ def test_empty_role_declares_that_no_column_has_it(save_file):
     assert dscheck("verify", path, "--columns", "outcome=health").exit_code == 0
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("text", "message", "columns"),
     [
@@ -216,6 +218,7 @@ def test_sampled_spans_are_undecided(state, expected, tmp_path):
     assert ("sampling" in result.sentence()) is (expected == "undecided")
 
 
+@pytest.mark.slow
 def test_convert_keeps_a_caveat_or_reports_its_loss(save_file, tmp_path):
     path = save_file(make_csv("op,key,value,status", "put,a,1,200", "put,a,2,409", "get,a,2,200"))
     assert dscheck("convert", path, tmp_path / "run.jsonl").exit_code == 0

@@ -6,6 +6,7 @@ import pytest
 
 from dscheck.histories.errors import HistoryError
 from histories.test_cell_forms import read_rows
+from histories.test_tables import read_json_rows
 
 
 def list_values(history) -> list[tuple]:
@@ -72,3 +73,12 @@ def test_events_are_paired_by_a_call_id_which_must_not_be_empty(tmp_path):
     assert list_values(read_rows(tmp_path, *rows, header=header)) == [(1, None), (None, 1)]
     with pytest.raises(HistoryError, match="the row has no call"):
         read_rows(tmp_path, *rows, ";invoke;get;a;;5", header=header)
+
+
+@pytest.mark.parametrize("column", ["client", "request_id", "key"])
+def test_an_id_must_not_be_both_a_number_and_a_string(column, tmp_path):
+    row = {"client": 7, "request_id": 7, "op": "put", "key": 7, "value": 1}
+    with pytest.raises(HistoryError, match="is a string, unlike the same cell on line 1"):
+        read_json_rows(
+            tmp_path, row | {"type": "invoke", "time": 1}, row | {"type": "ok", "time": 2, column: "7"}
+        )

@@ -178,6 +178,7 @@ def test_a_format_keeps_each_feature_or_reports_its_loss(format: str, tmp_path: 
     assert silently_lost == []
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("format", ["jsonl", "csv", "jepsen-edn", "jepsen-json"])
 def test_the_marks_of_final_reads_are_kept(format: str, tmp_path: Path) -> None:
     builder = Builder()

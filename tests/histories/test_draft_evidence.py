@@ -23,6 +23,7 @@ def with_lost_write(**miss):
     return [nothing, *list_calls(), nothing]
 
 
+@pytest.mark.slow
 def test_an_unknown_status_of_reads_and_deletes_may_mean_not_found(tmp_path):
     calls = [{"rc": "OK", **call} for call in with_lost_write(rc="E_VOID")]
     calls.insert(0, {"client": 1, "op": "delete", "key": "b", "rc": "E_VOID"})
@@ -77,6 +78,7 @@ def test_a_fixed_schedule_does_not_confirm_the_unit_of_a_duration(tmp_path):
     assert asks(check(tmp_path, calls), "Is took in ms?")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "later",
     [{"op": "get", "key": "c", "reply": "~"}, {"op": "put", "key": "a", "arg": "v9", "reply": "BUSY"}],
@@ -118,6 +120,7 @@ def test_a_client_may_call_again_without_a_return(tmp_path):
     assert check(tmp_path, events).exit_code == 1
 
 
+@pytest.mark.slow
 def test_returns_need_no_client_if_they_have_an_id(tmp_path):
     events = []
     for number, call in enumerate(list_calls(is_stale=True)):

@@ -149,7 +149,7 @@ def draft(folder, text):
     return log, code, result.output
 
 
-@pytest.mark.sampled(23)
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_an_unedited_draft_gives_the_right_verdict(tmp_path, shape, is_stale):
@@ -167,6 +167,7 @@ def test_the_questions_are_printed_and_are_comments(tmp_path):
     assert "# Not read: level." in code.read_text()
 
 
+@pytest.mark.slow
 def test_a_correlated_field_that_the_draft_does_not_read_is_a_question_and_a_doubt(tmp_path):
     def with_condition(call):
         condition = {"only_new": "*"} if call["verb"] == "put" else {}
@@ -177,6 +178,7 @@ def test_a_correlated_field_that_the_draft_does_not_read_is_a_question_and_a_dou
     assert verify(log, mapping=code).exit_code == 3
 
 
+@pytest.mark.slow
 def test_an_operation_that_the_sample_did_not_show_is_not_passed_over(tmp_path):
     calls = simulate(is_stale=False)
     log, code, _ = draft(tmp_path, lines(with_end_in_us)(calls))
@@ -186,6 +188,7 @@ def test_an_operation_that_the_sample_did_not_show_is_not_passed_over(tmp_path):
     assert (result.exit_code, "line 92: the mapping does not know" in result.output) == (4, True)
 
 
+@pytest.mark.slow
 def test_text_of_the_log_stays_text_in_the_draft(tmp_path):
     hostile = ["'''\"\"\"\nraise SystemExit(9)\n#", "{1/0}\\", "import", "record", "é\u2028\x00"]
 
@@ -202,6 +205,7 @@ def test_text_of_the_log_stays_text_in_the_draft(tmp_path):
     assert len(read(log, mapping=code)) == 90
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "text", ["just some words", "a,b\n1,2", '{"a": {"b": []}}', "[[1], [2, 3]]", "x=1 y=2"]
 )
@@ -241,6 +245,7 @@ def test_in_a_few_rows_the_client_is_not_confused_with_the_value(tmp_path, heade
     assert verify(log, mapping=code, ignore="who")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_time_that_may_be_the_start_or_the_end_gives_no_verdict_until_it_is_answered(tmp_path, is_stale):
     calls = sorted(simulate(is_stale=is_stale), key=lambda call: call["start"])
@@ -253,12 +258,14 @@ def test_a_time_that_may_be_the_start_or_the_end_gives_no_verdict_until_it_is_an
     assert verify(log, mapping=code).exit_code == int(is_stale)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", [{"what": "flush", "elapsed": 5}, {"what": "timeout while writing a"}])
 def test_a_record_that_may_be_an_operation_is_not_passed_over_in_silence(tmp_path, other):
     log, code, _ = draft(tmp_path, lines(with_end_in_us)(simulate(is_stale=False)) + "\n" + json.dumps(other))
     assert verify(log, mapping=code).exit_code == 3
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("header", "cell"), [("nx", "true"), ("expected", "1")])
 @pytest.mark.parametrize(("stored", "value", "exit_code"), [("false", 2, 0), ("true", 3, 1)])
 def test_a_conditional_write_becomes_a_cas(tmp_path, header, cell, stored, value, exit_code):
@@ -288,7 +295,7 @@ def with_reply(reply, level):
     return lines(format_call)(calls)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("reply", ["error-7", "ConnectException", "NoSuchElementException"])
 def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_question(tmp_path, reply):
     log, code, _ = draft(tmp_path, with_reply(reply, "INFO"))
@@ -296,7 +303,7 @@ def test_a_result_that_may_be_an_error_or_a_wrong_value_is_an_unanswered_questio
     assert (result.exit_code, f"is {reply!r}, is that an error" in str(result)) == (3, True)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("reply", "level", "exit_code"), [("ReadTimeout", "WARN", 0), ("7", "INFO", 1)])
 def test_the_log_level_shows_that_a_result_is_an_error(tmp_path, reply, level, exit_code):
     log, code, _ = draft(tmp_path, with_reply(reply, level))
@@ -325,6 +332,7 @@ def test_without_a_status_the_result_of_head_is_unanswered(tmp_path):
     assert check_draft(tmp_path, as_table("method,url,status", rows)).exit_code == 3
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("error", "exit_code"), [("too many requests", 1), ("rejected", 1), ("disk error", 3), ("timeout", 0)]
 )
@@ -333,6 +341,7 @@ def test_only_a_write_that_was_turned_away_certainly_had_no_effect(tmp_path, err
     assert check_draft(tmp_path, as_table("op,value,error", rows)).exit_code == exit_code
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("taken", "exit_code"), [((5, 1, 9, 3), 0), ((5, 1, 9, 9), 1), ((1, 3, 5, 9), 3), ((9, 5, 3, 1), 3)]
 )
@@ -356,6 +365,7 @@ def test_a_key_with_the_name_of_a_value_causes_no_false_alarm(tmp_path, reads):
     assert check_draft(tmp_path, as_table("op,item,content,status", rows)).exit_code in (0, 3)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("header", ["path", "zzz", "ClientRequestURI"])
 def test_a_key_that_few_reads_show_causes_no_false_alarm(tmp_path, header):
     rows = ["put,/a,1", "get,/b,", "put,/b,2", "get,/c,", "put,/a,3", "get,/b,2"]
@@ -372,6 +382,7 @@ def test_a_log_level_in_a_table_does_not_show_that_its_time_is_the_end(tmp_path)
     assert check_draft(tmp_path, text).exit_code == 3
 
 
+@pytest.mark.slow
 def test_a_port_is_no_duration_in_seconds(tmp_path):
     _, code, _ = draft(tmp_path, as_w3c_log(simulate(is_stale=False)))
     assert 'duration=record.get("time-taken")' in code.read_text()
@@ -390,6 +401,7 @@ def test_a_damaged_row_of_a_table_with_spaces_is_an_error(tmp_path, text, proble
     assert (result.exit_code, problem in result.output) == (4, True), result.output
 
 
+@pytest.mark.slow
 def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
     def with_copies(call):
         copies = {"again": f"store.{call['verb'].title()}", "account": {"login": f"u{call['client']}"}}
@@ -400,6 +412,7 @@ def test_a_field_that_repeats_a_used_one_is_ignored(tmp_path):
     assert verify(log, mapping=code)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("rows", "question"),
     [
@@ -417,7 +430,7 @@ def test_a_guess_that_most_results_contradict_is_unanswered(tmp_path, rows, ques
     assert question in str(result)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_stale", "exit_code"), [(False, 0), (True, 1)])
 def test_a_duration_in_parentheses(tmp_path, is_stale, exit_code):
     def format_line(call):

@@ -47,6 +47,7 @@ def timed(calls, start="start_ms", end="end_ms", origin=EPOCH_MS):
     ]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize(
     "names", [("sent_ms", "acked_ms"), ("issued_us", "acked_us"), ("t_ms", "elapsed_ms")]
@@ -84,6 +85,7 @@ def test_calls_of_a_client_that_overlap_throughout_are_a_question(tmp_path):
     assert asks(check(tmp_path, records), "Most calls overlap")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "fields",
     [{"client": 0}, {"key": "a"}, {"start_ms": EPOCH_MS + 500, "end_ms": EPOCH_MS + 505}],
@@ -135,6 +137,7 @@ def test_pairs_in_a_log_without_a_key_are_a_question(tmp_path):
     assert asks(check(tmp_path, timed(records)), "Is the list in value one value?")
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("wrapper", ["b'{}'", "Some({})", "'{}'", '["{}"]'])
 @pytest.mark.parametrize(("op", "count"), [("get", 4), ("get", 1), ("put", 4)])
 def test_a_wrapper_around_some_values_is_a_question(tmp_path, wrapper, op, count):
@@ -150,6 +153,7 @@ def list_increments(name, ids):
     return timed([{**call, name: id} for call, id in zip(calls, ids, strict=True)])
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("name", "ids"),
     [("request_id", "abbc"), ("rid", "abbc"), ("token", ["9f2c61aa", "41ab07de", "41ab07de", "c07e55b1"])],
@@ -176,6 +180,7 @@ def test_a_retry_among_events_is_a_question(tmp_path):
     assert asks(check(tmp_path, events), "share their request_id")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("placeholder", ["MISS", -1])
 @pytest.mark.parametrize("is_first", [False, True])
 def test_a_result_that_may_stand_for_nothing_is_a_question(tmp_path, placeholder, is_first):
@@ -190,6 +195,7 @@ def test_a_value_out_of_thin_air_is_a_violation_if_the_key_exists(tmp_path):
     assert check(tmp_path, timed(calls)).exit_code == 1
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("op", "value"), [("set_if_newer", "v9"), ("get_stale", "v0"), ("delete_all", None)])
 def test_a_function_with_a_further_word_is_a_question(tmp_path, op, value):
     calls = [*list_calls(), {"client": 0, "op": op, "key": "a", "value": value}]
@@ -246,6 +252,7 @@ def test_a_refusal_of_the_right_version_is_a_violation(tmp_path):
     assert check(tmp_path, parse_rows("value if_match etag status", rows)).exit_code == 1
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("header", "success", "refusal"),
     [
@@ -274,6 +281,7 @@ def test_the_calls_and_returns_of_a_store_may_be_separate_records(tmp_path, stat
     assert check(tmp_path, events).exit_code == exit_code
 
 
+@pytest.mark.slow
 def test_a_version_and_a_condition_with_unusual_names_are_drafted_as_questions(tmp_path):
     result = check(tmp_path, parse_rows("value guard stamp status", list_replacements(200)))
     assert asks(result, "Is guard the version that a write expects?")
@@ -284,6 +292,7 @@ def test_a_version_and_a_condition_with_unusual_names_are_drafted_as_questions(t
     assert verify(tmp_path / "service.jsonl", mapping=tmp_path / "answered.py").exit_code == 1
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("header", "rows", "question"),
     [
@@ -303,6 +312,7 @@ def test_an_uncertain_role_in_a_store_is_a_question(tmp_path, header, rows, ques
     assert asks(check(tmp_path, parse_rows(header, rows.split())), question)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("ttl", "found", "exit_code"), [(5, "", 0), (900, "a", 0), (900, "", 1)])
 def test_a_key_may_be_gone_only_after_its_time_to_live(tmp_path, ttl, found, exit_code):
     rows = ["put,j,b,", "get,j,b,", f"put,k,a,{ttl}", f"get,k,{found},"]
@@ -340,6 +350,7 @@ def test_the_members_of_a_set_are_no_wrapper(tmp_path):
     assert check(tmp_path, timed(calls)).exit_code == 0
 
 
+@pytest.mark.slow
 def test_replies_to_writes_that_vary_in_the_field_of_the_results_are_a_question(tmp_path):
     calls = [
         {**call, "reply": "OK" if call["op"] == "put" else call["value"]} for call in list_calls(rounds=8)
@@ -366,6 +377,7 @@ def answer(folder, records, *edits):
     return verify(folder / "service.jsonl", mapping=folder / "answered.py")
 
 
+@pytest.mark.slow
 def test_a_status_of_one_word_is_listed_beside_one_of_several(tmp_path):
     calls = [{**call, "status": "FINE"} for call in list_calls(is_stale=True)]
     calls.append({"client": 0, "op": "get", "key": "a", "status": "SERVER_ERROR timeout"})
@@ -378,6 +390,7 @@ def test_a_status_that_the_draft_has_not_seen_is_refused(tmp_path):
         check(tmp_path, records[:-1], [{**records[-1], "status": "CACHED"}])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["add", "INSERT IF NOT EXISTS", "SETNX"])
 def test_a_write_that_needs_an_absent_key_is_drafted(tmp_path, command):
     create = {"client": 0, "op": command, "key": "a", "value": "v9"}
@@ -392,6 +405,7 @@ def test_a_value_with_spaces_is_not_split(tmp_path):
     assert result.history.operation(0).argument == "x v0 y"
 
 
+@pytest.mark.slow
 def test_an_unknown_function_that_returns_lists_reads_a_set(tmp_path):
     calls = [{"client": 0, "op": "insert", "element": one} for one in (1, 2)]
     assert answer(tmp_path, timed([*calls, {"client": 0, "op": "list", "elements": [2]}])).exit_code == 1
@@ -422,6 +436,7 @@ def renamed(calls, **names):
     return timed({**call, "op": names.get(call["op"], call["op"])} for call in calls)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_a_word_that_all_functions_share_is_not_their_meaning(tmp_path, is_stale):
     records = renamed(list_calls(is_stale=is_stale), get="GetValue", put="SetValue")
@@ -438,11 +453,13 @@ def test_a_name_with_two_meanings_is_a_question(tmp_path):
     assert asks(check(tmp_path, records), "two meanings")
 
 
+@pytest.mark.slow
 def test_a_read_that_never_has_a_value_beside_one_that_has_is_a_question(tmp_path):
     calls = [*list_calls(), {"client": 0, "op": "load", "key": "a"}]
     assert asks(check(tmp_path, timed(calls)), "never has a value")
 
 
+@pytest.mark.slow
 def test_a_doubt_about_an_unread_field_keeps_a_violation_undecided(tmp_path):
     calls = [{**call, "stamp": f"s{call['value']}x"} for call in list_calls(is_stale=True, rounds=8)]
     assert asks(
@@ -450,6 +467,7 @@ def test_a_doubt_about_an_unread_field_keeps_a_violation_undecided(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_a_key_that_drops_a_varying_part_of_its_path_is_a_question(tmp_path):
     calls = [
         {"client": call["client"], "op": call["op"], "value": call["value"]}

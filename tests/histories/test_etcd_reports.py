@@ -54,6 +54,7 @@ def test_a_part_of_a_report_gives_no_false_alarm(etcd, tmp_path):
         assert (result.verdict, sign in str(result)) == (Verdict.UNDECIDED, True)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("write", "revision"), [(False, 2), (True, 3), (True, 5)])
 def test_a_wrong_revision_is_cited_with_its_file(etcd, tmp_path, write, revision):
     (etcd.put if write else etcd.read)("a")["Output"]["Revision"] = revision
@@ -148,6 +149,7 @@ def run_randomly(etcd: Etcd, random: Random, *, loses_replies: bool) -> None:
     etcd.watch(start, *map(etcd.events, range(start, len(etcd.stores))))
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("seed", range(scale_count(100)))
 def test_correct_runs_hold_and_no_changed_revision_does(etcd, tmp_path, seed):
     random = Random(seed)

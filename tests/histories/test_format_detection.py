@@ -25,6 +25,7 @@ def detect_format(tmp_path: Path, text: str | bytes) -> str:
     return read(file).format
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     "text",
     [
@@ -105,6 +106,7 @@ HEADER = {
 }
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", HEADER)
 @pytest.mark.parametrize("line", [1, 2, 3])
 def test_header_fields_are_rejected_in_operations(name: str, line: int, tmp_path: Path) -> None:

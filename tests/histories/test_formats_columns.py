@@ -84,6 +84,7 @@ def test_reads_transactions_from_json_cells(tmp_path: Path) -> None:
     assert rows(history)[0].micro == (("w", "x", 1), ("r", "y", (1, 2)))
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("start", "end", "duration"),
     [
@@ -125,6 +126,7 @@ def test_without_times_only_the_order_within_processes_is_known(tmp_path: Path) 
     assert history.invoke_time is None
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("text", "line", "message"),
     [

@@ -194,6 +194,7 @@ def test_timekiller_reads_lists_and_ranks_wide_timestamps(tmp_path: Path) -> Non
     assert history.commit_stamp.tolist() == [1], "ranks"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("content", "line", "message"),
     [

@@ -84,6 +84,7 @@ def is_accepted(name: str | None, content: bytes) -> bool:
     return True
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(("name", "sample"), ALL)
 def test_samples_are_histories(name: str, sample: bytes) -> None:
     assert is_accepted(name, sample)
@@ -117,7 +118,7 @@ def mutate(sample: bytes, rng: random.Random) -> bytes:
     return bytes(data)
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(18)
 @pytest.mark.parametrize(("name", "sample"), ALL)
 def test_mutated_samples_never_crash(name: str, sample: bytes) -> None:
     rng = random.Random(name)

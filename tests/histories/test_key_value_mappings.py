@@ -28,6 +28,7 @@ def check(calls: list[Call], time_unit: str | None = "s", **options: Any) -> Ver
     return verify([{"at": at} for at in range(len(calls))], mapping=operation).verdict
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("before", "function", "argument", "correct", "buggy"),
     [
@@ -66,7 +67,7 @@ def check_412(
     return verify([{}], mapping=operations, **options).verdict
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(35)
 @pytest.mark.parametrize(
     "reply", [{}, {"outcome": "412"}, {"error": "Precondition Failed"}, {"result": {"version": None}}]
 )

@@ -100,7 +100,7 @@ def write_table(folder: Path, header: str, rows: str, name: str = "run.csv", fir
     return folder / name
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TWINS)
 def test_twins_have_their_verdicts_also_after_conversion(name: str, tmp_path: Path) -> None:
     header, rows, correct, buggy = TWINS[name]
@@ -111,6 +111,7 @@ def test_twins_have_their_verdicts_also_after_conversion(name: str, tmp_path: Pa
             assert (result.datatype, result.verdict) == ("versioned-kv", verdict), str(result)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("header", "rows"),
     [
@@ -136,7 +137,7 @@ def test_an_uncertain_column_is_not_used(header: str, rows: str, tmp_path: Path)
     assert result.verdict is not VIOLATED
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "rows", "columns", "verdict"),
     [
@@ -172,6 +173,7 @@ def test_naming_a_column_decides(
     assert (verify(path).verdict, verify(path, columns=columns).verdict) == (UNDECIDED, verdict)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("header", "rows", "options", "message"),
     [
@@ -189,6 +191,7 @@ def test_errors(header: str, rows: str, options: dict[str, Any], message: str, t
         verify(write_table(tmp_path, header, rows), **options)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "options",
     [
@@ -203,6 +206,7 @@ def test_the_plain_reading_remains(options: dict[str, Any], tmp_path: Path) -> N
     assert verify(write_table(tmp_path, *TWO_CREATES), **options).datatype == "kv"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("header", "rows", "verdict"),
     [

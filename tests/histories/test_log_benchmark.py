@@ -10,6 +10,7 @@ from dscheck.histories.reading import read
 from source_tree import ROOT
 
 
+@pytest.mark.slow
 def test_every_case_is_the_same_history(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT)
     from benchmarks.histories.logs import CASES, MAPPING

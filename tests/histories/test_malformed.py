@@ -141,7 +141,7 @@ def assert_rejected(path: Path, text: str | bytes, message: str, format: str | N
     assert str(path) in str(error.value)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize(("text", "message"), JSONL)
 def test_malformed_jsonl_is_rejected(tmp_path: Path, text: str, message: str) -> None:
     assert_rejected(tmp_path / "history.jsonl", text, message, "jsonl" if text.strip() else None)
@@ -285,6 +285,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("damaged") / "history"
 
 
+@pytest.mark.slow
 @settings(max_examples=scale_count(400))
 @given(data=st.data())
 def test_mutated_samples_never_crash(file: Path, data: st.DataObject) -> None:

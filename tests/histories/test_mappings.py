@@ -48,6 +48,7 @@ def describe_left_out(records, function, **options):
     return "; ".join(map(str, to_history(records, mapping=function, **options).account.left_out))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("records", "exit_code"), [(STALE, 1), (FRESH, 0)])
 def test_the_verdict_is_the_same_from_the_command_a_function_a_file_name_and_records(
     tmp_path, records, exit_code
@@ -232,6 +233,7 @@ def test_each_way_to_read_a_field_counts(use):
     assert not describe_left_out([{**one, "extra": 1} for one in FRESH], function)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("copy", [dict, lambda r: {**r}, lambda r: r.copy(), lambda r: dict(r.items())])
 def test_a_copy_of_the_record_does_not_hide_a_correlated_field(copy):
     conditional = [{**one, "if_absent": True} if one["verb"] == "put" else one for one in FRESH]
@@ -295,6 +297,7 @@ def test_a_field_of_one_late_record_in_a_long_log_is_examined():
     assert "if_absent (not used, but" in describe_left_out(records, calls)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("value", "pattern", "expected"),
     [
@@ -380,6 +383,7 @@ def test_mistakes_get_a_message_without_advice_for_tables(items, message):
     assert "columns" not in str(raised.value)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("code", "message"),
     [

@@ -61,7 +61,7 @@ def test_verdict_does_not_depend_on_the_form(seed, tmp_path, monkeypatch):
     assert verify(history).verdict == (Verdict.VIOLATED if seed % 2 else Verdict.HOLDS)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(27)
 @pytest.mark.parametrize("seed", range(24))
 def test_streaming_formats_are_normalised_out_of_core(seed, tmp_path):
     random, lines = Random(seed), []
@@ -97,6 +97,7 @@ def test_lines_keep_their_numbers_and_dropped_ones_are_counted(text, lines, drop
     assert any(guess.override == "--encoding" for guess in history.account.guesses)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("start", "line"),
     [

@@ -57,7 +57,7 @@ def path(tmp_path):
     return tmp_path / "run"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("kind", ["fail", "info"])
 @pytest.mark.parametrize(

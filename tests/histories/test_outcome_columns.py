@@ -16,7 +16,7 @@ def verdict(tmp_path):
     return check
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(35)
 @pytest.mark.parametrize("columns", [None, "outcome=status"])
 @pytest.mark.parametrize("status", ["failed", "error", "false"])
 @pytest.mark.parametrize("header", ["error", "message", "x"])
@@ -26,6 +26,7 @@ def test_failed_read_may_have_found_nothing(header, status, columns, key, expect
     assert verdict(f"op,key,value,status,{header}", *rows, columns=columns) == expected
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("header", "success", "problem", "expected"),
     [
@@ -56,7 +57,7 @@ def test_false_with_a_timeout_is_unknown(verdict):
     assert verdict("op,key,value,success,message", *rows) == "holds"
 
 
-@pytest.mark.sampled(18)
+@pytest.mark.slow
 @pytest.mark.parametrize("is_named", [False, True])
 @pytest.mark.parametrize(
     ("header", "success", "problem", "if_read"),
@@ -81,6 +82,7 @@ def test_codes_are_outcomes(header, success, problem, if_read, is_named, verdict
     assert verdicts == ["holds", if_read, "violated"]
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("function", ["get", "fetch"])
 @pytest.mark.parametrize(
     "column", ["rc=0", "failed=0", "failed=no", "exit_code=0", "code=0", "sqlstate=00000", "acked=yes"]
@@ -91,6 +93,7 @@ def test_column_with_only_successes_does_not_affect_the_verdict(column, function
     assert verdict(f"op,key,input,output,{header}", *rows) == "holds"
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("header", ["bytes", "response_size", "latency", "attempt", "bytes_written"])
 def test_measure_is_not_an_outcome(header, verdict):
     rows = ["put,a,1,200,404", "put,a,2,200,200", "get,a,1,200,500"]
@@ -126,6 +129,7 @@ def test_a_cas_whose_connection_was_refused_says_nothing_about_the_value(tmp_pat
     assert verify(tmp_path / "run.csv")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("rows", "columns", "expected"),
     [

@@ -52,6 +52,7 @@ def write_client(path: Path, process: int, calls: list[Call]) -> None:
     path.write_text("\n".join(lines) + "\n")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("suffix", "line"), [("edn", 3), ("jsonl", 2), ("csv", 3), ("parquet", 2)])
 def test_files_are_merged_and_named_in_the_witness(tmp_path: Path, suffix: str, line: int) -> None:
     write_client(tmp_path / f"ann.{suffix}", 0, WRITES)

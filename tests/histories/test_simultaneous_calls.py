@@ -49,6 +49,7 @@ def read_calls(folder: Path, source: str, *calls: Call) -> History:
     return read(path, mapping=operation if source == "mapping" else None)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("step", [1, -1])
 def test_an_instant_precedes_a_longer_call_in_any_order_of_lines(
@@ -94,6 +95,7 @@ def test_a_timeout_stays_before_the_next_instant(source: str, tmp_path: Path) ->
     assert verify(history).verdict is HOLDS
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("source", SOURCES)
 def test_lines_order_instants_only_if_they_are_in_time_order(source: str, tmp_path: Path) -> None:
     calls: list[Call] = [("write", 1, 1, 2), ("write", 2, 5, 5), ("read", 2, 5, 5)]

@@ -27,6 +27,7 @@ def write_table(folder: Path, header: str, rows: str) -> Path:
     return folder / "run.csv"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     "extra", ["requests", "inputs", "responses", "registry", "variance", "parameters", "reslt"]
 )
@@ -35,7 +36,7 @@ def test_extra_column_is_no_misspelling(extra: str, tmp_path: Path) -> None:
     assert (result.verdict, str(result.account.left_out[0])) == (HOLDS, f"column {extra} (not used)")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     ("header", "rows", "verdict"),
     [
@@ -93,7 +94,7 @@ def test_calls_with_ids_may_overlap(text: str, value: int, verdict: Verdict, tmp
         read(path)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize("has_ids", [True, False])
 @pytest.mark.parametrize(
     ("ending", "seen", "verdict"),
@@ -168,7 +169,7 @@ def test_functions_are_renamed_once_by_every_command(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize("column", ["status", "error", "answer_kind"])
 @pytest.mark.parametrize(
     ("rows", "meaning", "verdict"),
@@ -212,6 +213,7 @@ def test_invalid_vocabulary(options: dict[str, Any], message: str, tmp_path: Pat
         verify(tmp_path / "run.jsonl", **options)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("name", ["run", "my.run", 'a"; DROP TABLE x; --', "it's", "select", "größe 1"])
 @pytest.mark.parametrize("engine", ["sqlite", pytest.param("duckdb", marks=pytest.mark.slow)])
 def test_database_table_may_have_any_name(name: str, engine: str, tmp_path: Path) -> None:

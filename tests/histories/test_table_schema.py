@@ -68,6 +68,7 @@ def test_option_gives_a_unit_unless_a_header_matches(header: str, end: int, tmp_
     assert history.return_time.tolist() == [end]
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("end", ["finished_at", "ended_at", "completedAt", "end_timestamp"])
 def test_headers_of_times_may_have_a_suffix(end: str, tmp_path: Path) -> None:
     path = write_csv(tmp_path, f"client,op,value,started_at,{end} a,write,1,1,2 b,read,,3,4")
@@ -113,6 +114,7 @@ def test_t_and_f_are_booleans_unless_they_may_be_values(tmp_path: Path) -> None:
     assert read(write_sequence(tmp_path, "op,value", "write,a read,t")).operation(1).result == "t"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [

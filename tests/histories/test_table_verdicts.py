@@ -110,6 +110,7 @@ def format_stale_read(*times: str, per_ms: float = 1, since: int = EPOCH) -> str
     return "\n".join(rows)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("per_ms", [1, 1000, 1_000_000])
 @pytest.mark.parametrize("times", [("start", "duration_ms"), ("end", "duration_ms")])
 def test_unit_of_unix_timestamps_is_inferred_from_their_magnitude(
@@ -241,6 +242,7 @@ def test_other_spellings_of_null(null: str, tmp_path: Path) -> None:
     assert pending.operation(0).outcome == "info"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("digits", [8, 9])
 @pytest.mark.parametrize("is_text", [False, True])
 def test_fractional_seconds_keep_nanosecond_precision(digits: int, is_text: bool, tmp_path: Path) -> None:

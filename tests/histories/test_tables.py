@@ -330,6 +330,7 @@ def test_result_column_may_be_the_outcome(tmp_path: Path) -> None:
     assert rows(read_json_rows(tmp_path, line, columns="outcome=result"))[0].result == 1
 
 
+@pytest.mark.slow
 def test_error_makes_the_outcome_indeterminate(tmp_path: Path) -> None:
     line = {"client": 1, "op": "put", "key": "x", "value": 1}
     cases = [{}, {"error": None}, {"error": ""}, {"error": "refused"}, {"error": {"type": "Timeout"}}]

@@ -43,7 +43,8 @@ def parse_options(text: str) -> dict[str, str]:
     return dict(re.findall(r'(columns|outcomes)="([^"]+=[^".]+)"', text))
 
 
-@pytest.mark.sampled(35, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("seed", range(35))
 def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
     for is_buggy in (False, True):
@@ -95,7 +96,7 @@ def test_a_correlated_column_gives_neither_a_false_alarm_nor_a_pass(
         assert re.search("(hidden in|due to the unused) column extra", explain(result))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize("size", SIZES)
 def test_a_second_part_of_the_key_explains_a_violation(tmp_path: Path, size: int) -> None:
     result = verify_calls(tmp_path, logs.run_with_tenants(Random(size), size))
@@ -117,6 +118,7 @@ def test_a_namespace_that_leaks_is_a_doubt_in_a_mapping(tmp_path: Path) -> None:
     assert "@mapping(ignore=['tenant'])" in explain(result)
 
 
+@pytest.mark.slow
 def test_a_violation_on_a_key_without_the_parameter_stands(tmp_path: Path) -> None:
     lost = "client,op,key,value,c7 a,put,x,1, a,put,x,2,* a,get,x,1,"
     assert verify_rows(tmp_path, lost).verdict is UNDECIDED
@@ -142,6 +144,7 @@ def test_a_flag_is_no_doubt_if_the_history_passes_either_way(tmp_path: Path) -> 
     assert verify_rows(tmp_path, rows).verdict is HOLDS
 
 
+@pytest.mark.slow
 def test_a_flag_casts_doubt_only_on_what_it_would_explain(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,put,x,1,Y b,put,x,2,N a,put,x,3,Y a,get,x,1,Y"
     assert verify_rows(tmp_path, rows).verdict is VIOLATED
@@ -200,6 +203,7 @@ def test_a_single_amount_explains_a_violation_unless_reads_have_the_measure_too(
     assert verify_rows(tmp_path, "client,op,key,value,attempts a,inc,x,,2 b,get,x,2,1").verdict is VIOLATED
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [
@@ -352,6 +356,7 @@ def test_decimals_that_never_repeat_are_no_namespace(tmp_path: Path) -> None:
     assert verify_rows(tmp_path, rows).verdict is HOLDS
 
 
+@pytest.mark.slow
 def test_a_checksum_is_no_version(tmp_path: Path) -> None:
     rows = "a,put,x,p,9f a,get,x,p,9f a,put,x,q,c3 b,get,x,q,c3 a,put,x,r,e1 b,get,x,r,"
     assert verify_rows(tmp_path, f"client,op,key,value,checksum {rows}e1").verdict is HOLDS
@@ -372,6 +377,7 @@ def test_options_of_writes_are_a_doubt_although_reads_have_their_own(tmp_path: P
     assert result.verdict is UNDECIDED
 
 
+@pytest.mark.slow
 def test_a_default_explains_a_value_that_was_never_written_but_no_lost_write(tmp_path: Path) -> None:
     rows = "client,op,key,value,c7 a,get,x,9,9 a,put,x,2, b,get,x,{},9"
     assert "if it finds nothing" in explain(verify_rows(tmp_path, rows.format(2)))
@@ -391,6 +397,7 @@ def convert_row(row: dict[str, str]) -> Op:
     )
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("rows", "verdict"),
     [
@@ -409,12 +416,14 @@ def test_http_codes_that_a_mapping_does_not_read(tmp_path: Path, rows: str, verd
 
 @pytest.mark.parametrize("options", [{}, {"mapping": convert_row}], ids=["table", "mapping"])
 class TestTransactions:
+    @pytest.mark.sampled(5)
     @pytest.mark.parametrize(("value", "verdict"), [(1, UNDECIDED), (2, UNDECIDED), (3, VIOLATED)])
     def test_an_unused_sqlstate(self, tmp_path: Path, options: Any, value: int, verdict: Verdict) -> None:
         rows = "a,1,w,x,1,00000 a,1,commit,,,00000 a,2,w,x,2,00000 a,2,commit,,,40001"
         rows = f"client,txn,op,key,value,c7 {rows} b,3,r,x,{value},00000 b,3,commit,,,00000"
         assert verify_rows(tmp_path, rows, **options).verdict is verdict
 
+    @pytest.mark.sampled(4)
     @pytest.mark.parametrize(("value", "verdict"), [(2, UNDECIDED), (1, VIOLATED)])
     def test_a_table_beside_the_key(self, tmp_path: Path, options: Any, value: int, verdict: Verdict) -> None:
         rows = "a,1,begin,,, a,1,w,7,1,users a,1,w,7,2,orders a,1,commit,,, b,2,begin,,, b,2,r,7,1,users"
@@ -435,6 +444,7 @@ def test_the_advice_for_missing_results_names_their_column(tmp_path: Path) -> No
     assert verify_rows(tmp_path, rows, **options).verdict is VIOLATED
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("header", ["cache_key", "request_path", "url", "cache_item"])
 @pytest.mark.parametrize(("result", "expected"), [(1, UNDECIDED), (9, VIOLATED)])
 def test_an_unread_field_that_may_be_the_key_explains_a_violation(header, result, expected, tmp_path):

@@ -56,6 +56,7 @@ def test_edn_reader_assigns_matching_codes(path: Path, values: list[Any]) -> Non
     assert_codes_agree(read(path), values)
 
 
+@pytest.mark.slow
 @given(values=st.lists(VALUES, max_size=8))
 def test_code_decodes_to_its_value(values: list[Any]) -> None:
     table = Values()

@@ -42,6 +42,7 @@ def call(function: Any, argument: Any, result: Any, kind: Any = "ok", error: Any
     return [("invoke", function, argument, None), (kind, function, result, error)]
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("suffix", "on_disk"), [("edn", False), ("edn", True), ("json", False), ("txt", False)]
 )

@@ -77,6 +77,7 @@ def test_set_has_its_contents():
     assert verify(recorder.history)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("cls", [dict, OrderedDict, Counter])
 @pytest.mark.parametrize(("actual", "verdict"), [(1, Verdict.HOLDS), (5, Verdict.VIOLATED)])
 def test_mapping_has_its_entries(cls, actual, verdict):
@@ -89,6 +90,7 @@ def test_mapping_has_its_entries(cls, actual, verdict):
     assert verify(recorder.history).verdict is verdict
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("create", [Counter, lambda: defaultdict(int)])
 @pytest.mark.parametrize("model", [None, "kv:initial=0"])
 @pytest.mark.parametrize("is_lost", [False, True])

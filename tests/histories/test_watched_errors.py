@@ -44,7 +44,7 @@ TRANSIENT = [
 ]
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.slow
 @pytest.mark.parametrize("error", ABSENT, ids=repr)
 def test_any_error_of_a_read_may_mean_not_found(error):
     options = {"functions": "load=get"}
@@ -58,6 +58,7 @@ def test_any_error_of_a_read_may_mean_not_found(error):
     assert verify(record_error(error, "x", not_found=()).history, **options)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("error", TRANSIENT, ids=repr)
 def test_a_timeout_or_a_lost_connection_is_indeterminate(error):
     assert verify(record_error(error, "x").history, functions="load=get")

@@ -126,6 +126,7 @@ def test_a_long_key_or_option_is_shortened():
     assert len(str(result)) < 5_000
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("name", ["offsets", "log", "total-queue", "bank"])
 @pytest.mark.parametrize(("offset", "verdict"), [(1, "holds"), (5, "violated")])
 def test_a_specification_is_not_taken_for_the_built_in_one_of_its_name(name, offset, verdict):
@@ -165,6 +166,7 @@ class Steps:
         return self.total
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("target", "use", "parameter"),
     [

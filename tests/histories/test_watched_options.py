@@ -83,7 +83,7 @@ class Entries(Specification):
         return state if call.returned(len(state)) else REFUSED
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
 @pytest.mark.parametrize("model", [Directory(), Entries()], ids=["unpacking", "opaque"])
 def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, check):
@@ -97,7 +97,7 @@ def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, c
 
 
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(35)
 @pytest.mark.parametrize("model", [None, Cell(), Directory()], ids=["built-in", "by key", "whole"])
 @pytest.mark.parametrize("value", [1, (1, 2)])
 def test_keys_timeouts_conditions_and_defaults(model, value, is_lost, verdict, check):
@@ -111,6 +111,7 @@ def test_keys_timeouts_conditions_and_defaults(model, value, is_lost, verdict, c
     assert check(recorder, model=model) == verdict
 
 
+@pytest.mark.sampled(4)
 def test_a_mapping_gives_own_specification_its_default(check):
     class Defaults(Cell):
         def step(self, state, call):
@@ -248,6 +249,7 @@ def test_a_malformed_description_is_refused(field, tmp_path):
         read(tmp_path / "run.jsonl")
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("result", "dequeued", "verdict"),
     [(None, 2, "undecided"), (1, 2, "undecided"), (None, 1, "undecided"), (False, 2, "violated")],

@@ -27,6 +27,7 @@ def save(path: Path, *values: Any, indent: int | None = None) -> Path:
     return path
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("indent", [None, 2])
 @pytest.mark.parametrize(
     ("document", "path"),
@@ -89,6 +90,7 @@ def map_history(record: Any) -> Op:
     return Op(record["op"], value=record["value"], key=record["key"], process=record["client"], **times)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("options", [{}, {"mapping": map_history}], ids=["table", "mapping"])
 @pytest.mark.parametrize(
     ("fields", "verdict"),

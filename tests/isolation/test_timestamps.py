@@ -76,6 +76,13 @@ def test_violated_rules_match_the_oracle(rng: Random, lists: bool) -> None:
         assert result.verdict is (Verdict.VIOLATED if rules else Verdict.HOLDS)
 
 
+def test_the_witness_of_a_wrong_read_has_only_transactions_of_the_history() -> None:
+    builder = Builder()
+    builder.respond(builder.invoke(0, "txn", micro=[("w", "x", 1), ("r", "x", 2)]), stamps=(1, 2))
+    (result,) = timestamps.check_levels(builder.build(), ["timestamped-snapshot-isolation"])
+    assert [(anomaly.key, anomaly.witness.operations) for anomaly in result.anomalies] == [("x", (0,))]
+
+
 def test_indeterminate_write_leaves_the_level_undecided() -> None:
     builder = Builder()
     builder.respond(builder.invoke(0, "txn", micro=[("w", "x", 1)]), outcome=INFO)

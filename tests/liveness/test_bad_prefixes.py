@@ -70,6 +70,7 @@ def early_pauses(monkeypatch):
     monkeypatch.setattr(exploration, "FIRST_PREFIX_CHECK", 8)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("base", "options"),
     [
@@ -99,6 +100,7 @@ def test_a_path_that_may_still_go_on_well_is_no_violation():
     assert retrace(model, "decide()", "new_term()", breaks="claim").finding is not None
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("formula", "steps"),
     [
@@ -125,6 +127,7 @@ def test_a_condition_counts_at_the_depth_limit_although_the_next_step_is_unknown
     assert list_steps(explore(claiming(formula, Terms), depth=1)) == ["new_term"]
 
 
+@pytest.mark.slow
 def test_a_state_that_was_not_checked_refutes_nothing():
     for states in range(1, 12):
         result = explore(claiming(lambda m: always(lambda: m.term >= 0), Terms), states=states)
@@ -150,6 +153,7 @@ def late(m):
     return always(lambda: m.term < 20)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["checkpoint", "disk", pytest.param("cluster", marks=pytest.mark.slow)])
 def test_the_pauses_change_nothing_in_other_modes(mode, tmp_path):
     options = {mode: Cluster(2) if mode == "cluster" else tmp_path}
@@ -159,6 +163,7 @@ def test_the_pauses_change_nothing_in_other_modes(mode, tmp_path):
     assert (result.verdict, result.levels) == (Verdict.HOLDS, explore(Bounded).levels)
 
 
+@pytest.mark.slow
 def test_a_checkpoint_is_resumed_across_pauses(tmp_path):
     for states in (10, 36):
         assert explore(claiming(late, Terms), checkpoint=tmp_path, states=states).stop == "states"

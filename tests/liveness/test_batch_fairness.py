@@ -73,6 +73,7 @@ def test_each_message_is_as_fair_as_its_handler(network, fair, naps, engine):
         check_trace(model(), result)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_a_lasso_delivers_every_message(engine):
     class Forgets(Batches):
@@ -91,6 +92,7 @@ def test_fairness_adds_no_transitions():
     assert live.to_networkx().number_of_edges() == safe.to_networkx().number_of_edges()
 
 
+@pytest.mark.slow
 def test_a_checkpoint_resumes_before_and_after_liveness(tmp_path):
     assert explore(Batches, checkpoint=tmp_path, states=5).verdict is Verdict.UNDECIDED
     assert explore(Batches, checkpoint=tmp_path)

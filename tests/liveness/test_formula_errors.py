@@ -34,6 +34,7 @@ from liveness.jobs import Job, Jobs, claiming
 OPERATORS = ("always", "eventually", "always_eventually", "eventually_always", "now")
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("direct", ["on", "off"])
 @pytest.mark.parametrize("operator", OPERATORS)
 def test_an_operator_in_an_invariant_is_refused(operator, direct):
@@ -46,6 +47,7 @@ def test_an_operator_in_an_invariant_is_refused(operator, direct):
         explore(Nested(), direct=direct)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize("decorator", ["always", "eventually", "sometimes", "every_step", "bound", "action"])
 @pytest.mark.parametrize(
     "formula",

@@ -72,6 +72,7 @@ def test_the_symbolic_engine_refuses_a_formula_unless_it_is_left_out():
     assert (result.verdict, left_out(result)) == (Verdict.HOLDS, "finishes")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [{"engine": "auto"}, {"workers": 2}, {"audit": "all"}, {"coverage": True}, {"cluster": Cluster(2)}],
@@ -85,6 +86,7 @@ def test_options_that_give_the_same_counterexample(options):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Broken, Fixed])
 def test_disk_and_checkpoints(model, tmp_path):
     expected = explore(model())
@@ -99,6 +101,7 @@ def test_an_incomplete_search_leaves_it_unchecked():
     assert (result.verdict, result.unchecked_liveness) == (Verdict.UNDECIDED, ("claim",))
 
 
+@pytest.mark.slow
 def test_a_depth_leaves_it_out():
     assert "finishes" in left_out(explore(Fixed(), depth=1))
     assert explore(Fixed(), depth=1, properties=["finishes"]).verdict is Verdict.UNDECIDED
@@ -137,6 +140,7 @@ def test_prove_and_follow_leave_it_out():
         follow(Broken(), log, properties=["finishes"])
 
 
+@pytest.mark.slow
 def test_a_lasso_stops_replaying_once_it_is_unfair():
     saved = explore(Broken()).to_json()
     assert replay(saved, Broken()).verdict is Verdict.VIOLATED
@@ -152,6 +156,7 @@ def test_a_replay_skips_steps_that_change_nothing():
     assert retrace(model, "start(j2)", "cancel()", "cancel()", breaks="claim", loop=2).finding is not None
 
 
+@pytest.mark.slow
 def test_pictures_and_itf_show_the_lasso(tmp_path):
     files = {
         kind: tmp_path / f"trace.{kind}"

@@ -55,7 +55,7 @@ def reasons(result):
     return [(reason.condition, dict(reason.values)) for reason in result.finding.reasons]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("formula", "holds"),
     [
@@ -80,6 +80,7 @@ def test_verdicts(formula, holds):
     check(claiming(formula), holds)
 
 
+@pytest.mark.slow
 def test_a_step_that_changes_nothing_is_neither_enabled_nor_taken():
     check(claiming(lambda m: always(implies(lambda: m.first.done, ~enabled(m.finish, m.first)))), True)
     check(claiming(lambda m: always(implies(taken(m.cancel), lambda: m.second.started))), True)
@@ -136,6 +137,7 @@ def test_steps_with_the_same_effect_are_told_apart():
     assert sorted(step.name for step in result.trace.steps[result.trace.loop :]) == ["jump", "tick", "tick"]
 
 
+@pytest.mark.slow
 def test_the_lasso_does_not_unroll_its_cycle():
     def rounds(m):
         noon, night = now(lambda: m.hour == 0), now(lambda: m.hour == 2)
@@ -175,6 +177,7 @@ class EveryJob(Jobs):
         return always(implies(lambda: j.started, eventually(lambda: j.done)))
 
 
+@pytest.mark.slow
 def test_a_violation_names_the_arguments_and_the_failing_subformula():
     result = check(EveryJob(), False)
     assert result.finding.arguments == (("j", "j2"),)
@@ -187,6 +190,7 @@ def test_a_violation_names_the_arguments_and_the_failing_subformula():
     ]
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(
     ("formula", "lines"),
     [
@@ -251,7 +255,7 @@ class BatchedPings(Pings):
         p.has_heard = True
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(8)
 @pytest.mark.parametrize("base", [Pings, BatchedPings])
 @pytest.mark.parametrize(
     ("formula", "holds"),

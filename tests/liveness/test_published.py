@@ -50,7 +50,8 @@ from liveness.termination_detection import FairMachines, FalseLiveness, Restless
 from liveness.token_ring import TokenRing
 
 
-@pytest.mark.sampled(9, ci=9)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize(
     ("model", "states", "broken"),
     [

@@ -12,7 +12,7 @@ from monitor.peers import LinearizableRegister
 from oracle import search
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("params", "states"), [({"servers": 2}, 464), ({"servers": 2, "writers": 2}, 24_520), ({}, 102_102)]
 )

@@ -17,6 +17,7 @@ from dscheck.models.services.cache_aside import (
 from dscheck.specifications.register import Register
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("writers", "states"), [(1, 22), (2, 114), (3, 552), (4, 2_446)])
 def test_state_count_with_one_reader_matches_the_formula(writers: int, states: int) -> None:
     """The formula sums, over the number k of writers that have begun, the compatible local states."""

@@ -58,7 +58,7 @@ class NeverLoads(WriteThrough):
     load = None
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "violated"),
     [

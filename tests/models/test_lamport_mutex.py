@@ -37,6 +37,7 @@ def test_every_mutant_violates_mutual_exclusion(mutant: type[LamportMutex]) -> N
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "mutual_exclusion")
 
 
+@pytest.mark.slow
 def test_reply_overtakes_request_without_fifo_channels() -> None:
     result = explore(NonFifoChannels(turns=1))
     assert result.trace is not None
@@ -49,6 +50,7 @@ def test_reply_overtakes_request_without_fifo_channels() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_unbroken_tie_deadlocks() -> None:
     result = explore(BothLoseTies(turns=1))
     assert result.sentence().startswith("BothLoseTies deadlocks after 6 steps")

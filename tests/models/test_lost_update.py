@@ -8,7 +8,7 @@ from dscheck import ModelError, Verdict, explore
 from dscheck.models.transactions.lost_update import ChecksThenWrites, LostUpdate, NoValidation
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["version", "value"])
 @pytest.mark.parametrize(("updates", "states"), [(1, 11), (2, 41), (3, 103), (4, 209)])
 def test_state_count_of_two_optimistic_clients_matches_the_formula(
@@ -26,7 +26,7 @@ def test_state_count_of_two_optimistic_clients_matches_the_formula(
     assert (result.verdict, result.states) == (Verdict.HOLDS, states)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("clients", "updates"), [(1, 1), (2, 2), (3, 2), (4, 3)])
 def test_state_count_with_a_lock_matches_the_formula(clients: int, updates: int) -> None:
     """The lock is either free or held by an unfinished client."""
@@ -36,6 +36,7 @@ def test_state_count_with_a_lock_matches_the_formula(clients: int, updates: int)
     assert (result.verdict, result.states, result.never_enabled) == (Verdict.HOLDS, free + held, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("strategy", ["version", "value"])
 def test_optimistic_strategies_tolerate_crashes(strategy: str) -> None:
     result = explore(LostUpdate(strategy=strategy, clients=3, crashes=2))

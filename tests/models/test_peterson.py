@@ -24,5 +24,6 @@ def test_missing_level_violates_mutual_exclusion(mutant: type[Peterson]) -> None
     assert (result.verdict, result.finding and result.finding.name) == (Verdict.VIOLATED, "mutual_exclusion")
 
 
+@pytest.mark.slow
 def test_skipping_the_first_level_changes_nothing_for_two_processes() -> None:
     assert explore(SkipsTheFirstLevel(nodes=2)).states == explore(Peterson(nodes=2)).states

@@ -95,6 +95,7 @@ def test_state_count_matches_tlc() -> None:
     assert (result.verdict, result.states, len(result.levels)) == (Verdict.HOLDS, 137, 10)
 
 
+@pytest.mark.slow
 def test_message_loss_stalls_the_election_but_is_safe() -> None:
     result = explore(RingElection(losses=1))
     assert result.trace is not None

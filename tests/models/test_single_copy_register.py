@@ -9,7 +9,7 @@ from dscheck.models.registers.single_copy_register import SingleCopyRegister
 from oracle import search
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("clients", "states", "unmonitored_states"),
     [(1, 6, 6), (2, 104, 60), (3, 3_758, 716), (4, 251_408, 9_584)],
@@ -22,6 +22,7 @@ def test_one_server_is_atomic(clients: int, states: int, unmonitored_states: int
     assert result.python_calls <= unmonitored.python_calls + 1, "monitors add no footprints"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", [2, 3])
 def test_several_servers_are_not_atomic(servers: int) -> None:
     result = explore(SingleCopyRegister(servers=servers))

@@ -40,7 +40,8 @@ class CommitsUnstored(membership.RaftMembership):
         return True
 
 
-@pytest.mark.sampled(5, ci=3)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("model", "name"),
     [
@@ -68,5 +69,6 @@ class NeverLeads(multi_paxos.MultiPaxos):
         require(False)
 
 
+@pytest.mark.slow
 def test_only_a_crash_excuses_a_gap_in_the_log() -> None:
     assert explore(NeverLeads(servers=2), properties=["no_permanent_gap"]).verdict is Verdict.VIOLATED

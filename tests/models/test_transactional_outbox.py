@@ -14,6 +14,7 @@ from dscheck.models.services.transactional_outbox import (
 )
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("orders", "consumers", "states"), [(1, 1, 16), (2, 1, 136), (3, 1, 1_216), (2, 2, 676), (2, 3, 4_420)]
 )
@@ -39,6 +40,7 @@ def list_trace_labels(model: Model) -> list[str]:
     return [step.label for step in result.trace.steps]
 
 
+@pytest.mark.slow
 def test_a_crash_between_two_writes_loses_an_event() -> None:
     assert list_trace_labels(WritesThenPublishes(orders=1)) == ["place(service1, 1)", "crash(service1)"]
     assert list_trace_labels(MarksThenPublishes(orders=1)) == [
@@ -48,6 +50,7 @@ def test_a_crash_between_two_writes_loses_an_event() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_a_crash_between_publishing_and_marking_repeats_an_event() -> None:
     delivery = "on_placed(c1) Placed(order=1) service1->c1"
     assert list_trace_labels(NoDeduplication(repeats=0)) == [
@@ -60,6 +63,7 @@ def test_a_crash_between_publishing_and_marking_repeats_an_event() -> None:
     ]
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("model", [WritesThenPublishes, MarksThenPublishes, NoDeduplication])
 def test_mutants_hold_without_faults(model: type[Model]) -> None:
     assert explore(model(crashes=0, repeats=0)).verdict is Verdict.HOLDS

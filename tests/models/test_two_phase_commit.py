@@ -8,7 +8,7 @@ from dscheck import Verdict, explore
 from dscheck.models.commit.two_phase_commit import CommitsOnMajority, TransactionCommit, TwoPhaseCommit
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "states"), [(1, 12), (2, 56), (3, 288), (4, 1_568), (5, 8_832), (6, 50_816)]
 )
@@ -20,6 +20,7 @@ def test_state_count_matches_the_formula(nodes: int, states: int) -> None:
     assert result.never_enabled == ()
 
 
+@pytest.mark.slow
 def test_transition_count_and_goal_depths_for_three_resource_managers() -> None:
     result = explore(TwoPhaseCommit(nodes=3))
     assert result.transitions == 1_145

@@ -77,6 +77,7 @@ class Careless(Model):
         """Reads see what was written."""
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("read_result", "verdict"), [(0, Verdict.VIOLATED), (1, Verdict.VIOLATED), (2, Verdict.VIOLATED)]
 )
@@ -94,6 +95,7 @@ def test_unselected_property_adds_no_state() -> None:
     assert result.trace is None
 
 
+@pytest.mark.slow
 def test_trace_shows_operations_and_monitor() -> None:
     result = explore(Careless(read_result=0))
     text = str(result)

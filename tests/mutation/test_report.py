@@ -114,7 +114,7 @@ def check(model: type[Model]) -> MutationReport:
     return mutate(model, workers=1)
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "description", "state", "steps"),
     [
@@ -169,6 +169,7 @@ def test_new_runs_come_first_and_then_the_greatest_loss() -> None:
     assert lengths == sorted(lengths) != [len(one.trace.steps) for one in check(Poll).survivors if one.trace]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("verbose", [False, True])
 @pytest.mark.parametrize("model", [Dial, Poll, Line])
 def test_no_line_is_longer_than_80_columns(model: type[Model], verbose: bool) -> None:

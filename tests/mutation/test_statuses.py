@@ -38,6 +38,7 @@ def summarize(report: MutationReport) -> list[dict[str, Any]]:
     return [mutant.to_json() for mutant in report.mutants]
 
 
+@pytest.mark.slow
 def test_caught_mutant_names_the_property_and_the_steps() -> None:
     mutant = find(check(Lock), "without `self.is_free`")
     assert (mutant.status, mutant.caught_by, mutant.steps) == ("caught", "mutual_exclusion", 2)
@@ -64,6 +65,7 @@ def test_survivor_can_have_both_more_and_fewer_runs() -> None:
     assert mutant.contrast == "then is_free is False, not True"
 
 
+@pytest.mark.slow
 def test_equal_state_counts_are_not_equal_runs() -> None:
     report = check(Ring)
     more, fewer = find(report, "without `require(self.at == 1)`"), find(report, "without `self.at = 0`")
@@ -85,7 +87,7 @@ def test_results_of_operations_count_as_behaviour() -> None:
     assert find(report, "without `self.value = 1`").caught_by == "atomic"
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 def test_messages_are_compared_by_content(network: str) -> None:
     model = type("Networked", (Store,), {"network": network})
@@ -93,6 +95,7 @@ def test_messages_are_compared_by_content(network: str) -> None:
     assert find(report, "without `self.reader.stage != 7`").status == "unchanged"
 
 
+@pytest.mark.slow
 def test_exception_and_endless_loop_are_not_credited_to_a_property() -> None:
     report = check(Fragile)
     assert find(report, "without `require(self.n < 2)`").status == "raises"
@@ -196,6 +199,7 @@ def test_original_must_hold() -> None:
     assert check(Lock, states=2).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 def test_nothing_to_mutate_is_undecided() -> None:
     class Idle(Model):
         n: int = var(0)

@@ -89,6 +89,7 @@ def test_the_order_of_insertion_is_no_part_of_the_state():
     assert explore(Orders()).states == 3**3
 
 
+@pytest.mark.slow
 def test_an_ordered_dict_keeps_the_order_of_insertion():
     class Ordered(Orders):
         status: OrderedDict[int, str] = var(OrderedDict())

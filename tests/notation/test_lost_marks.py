@@ -152,6 +152,7 @@ def test_an_ambiguous_case_is_a_warning(case: str, tmp_path: Path) -> None:
     assert [message in warning for warning in result.warnings] == [True]
 
 
+@pytest.mark.slow
 def test_a_function_that_another_file_offers_is_a_warning(tmp_path: Path) -> None:
     class Mine(load(tmp_path, GATE + FEW)): ...  # type: ignore[misc]
 

@@ -161,7 +161,7 @@ class Assignments(Model):
     @action
     def convert(self):
         require(self.is_done)
-        self.items, self.names, self.table = Items([1, 2]), Names({1: 1, 2: 2}), each(1)
+        self.items, self.names, self.table = Items([1, 2]), {1: 1, 2: 2}, each(1)
         self.table[1] = 2
 
     @always
@@ -171,9 +171,6 @@ class Assignments(Model):
 
 
 class Items(list): ...
-
-
-class Names(dict): ...
 
 
 @pytest.mark.parametrize("direct", ["off", "on"])

@@ -49,7 +49,7 @@ def test_no_mutant_is_proved(mutant: Any) -> None:
         assert proof.verdict is not Verdict.HOLDS, proof
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_lemmas_are_true(name: str) -> None:
     """Checked by a short search. `explore` checks lemmas only if they are selected."""

@@ -40,6 +40,7 @@ def test_invalid_arguments_are_refused() -> None:
     assert "only @always properties can be proved" in done.output
 
 
+@pytest.mark.slow
 def test_lemmas_are_listed_and_explored_on_demand() -> None:
     assert "  lemmas\n    decision_is_final(tm, rm)" in dscheck("models", "two_phase_commit").output
     assert dscheck("explore", "two_phase_commit", "--property", "stays_prepared").exit_code == 0

@@ -183,6 +183,7 @@ def test_houdini_reports_the_dropped_lemmas() -> None:
     assert "dropped   always_zero: not inductive" in str(proof)
 
 
+@pytest.mark.slow
 def test_an_exception_in_an_unreachable_state_is_a_cti() -> None:
     class Raises(Pair):
         @action
@@ -322,7 +323,7 @@ class Game(Model):
         return sum(ball in self.in_flight(Ball) for ball in balls) <= 1
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["set", "bag", "fifo"])
 @pytest.mark.parametrize("extra", [None, "lose", "partition"])
 def test_supports_all_networks_and_faults(network: str, extra: str | None) -> None:
@@ -439,6 +440,7 @@ def test_exports_json_and_html() -> None:
         assert proof._repr_html_().startswith("<iframe")
 
 
+@pytest.mark.slow
 def test_proofs_are_deterministic() -> None:
     first, second = prove(Game()).to_json(), prove(Game()).to_json()
     assert first.pop("cost")["questions"] == second.pop("cost")["questions"]
@@ -454,6 +456,7 @@ def test_domains_revert_after_too_many_rounds() -> None:
     assert dict(grown) == {0: (0,)}
 
 
+@pytest.mark.slow
 def test_a_step_property_is_listed_as_unchecked() -> None:
     class Flip(Model):
         x: int = var(0)

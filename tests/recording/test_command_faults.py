@@ -49,6 +49,7 @@ def test_each_target_is_injected_and_healed(target: str, count: int) -> None:
     assert json.loads(Path("run/run.json").read_text())["faults"] == [f"crash{target}"]
 
 
+@pytest.mark.slow
 def test_failed_injection_is_reported_and_healed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PGPASSWORD", "zebra")
     result = record("crash", """sh -c 'echo "no $1 $2 $3"; exit 7' sh {node} zebra --password=quux""", HEAL)
@@ -91,6 +92,7 @@ def test_command_that_hangs_or_cannot_start_fails() -> None:
     assert missing.problem.startswith("could not start")
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

@@ -6,7 +6,9 @@ import json
 import struct
 from contextlib import closing
 from functools import partial
+from itertools import count
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,6 +25,8 @@ from dscheck.recording.systems.key_value.memcached import Memcached
 from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys, describe_server
 from dscheck.recording.systems.key_value.zookeeper import ZooKeeper
+from dscheck.recording.systems.s3 import prefix as s3_prefix
+from dscheck.recording.systems.s3.connection import Connection
 from dscheck.recording.systems.system import NoEffect
 from recording.scripted import Outcome, Script, find_outcome
 
@@ -368,7 +372,6 @@ FIVE_AT_3 = {"message": {"data": "NQ==", "seq": 3}}
         ("s.write(1, 2)", ["503"], FAILED),
         ("s.cas(1, 4, 2)", [FIVE_AT_3], FAILED),
         ("s.receive()", [5], (5, "ack")),
-        ("s.receive()", ["404", consumer(0, 3), FIVE_AT_3], None),
         ("s.receive()", ["404", consumer(1, 3), FIVE_AT_3], FAILED),
         ("s.receive()", ["404", consumer(0, 2), FIVE_AT_3], FAILED),
         ("s.receive()", ["503", consumer(0, 0)], FAILED),
@@ -382,12 +385,28 @@ def test_nats(call, replies, expected, play):
     play(Nats, call, encode_nats(*replies), expected)
 
 
+def test_a_nats_queue_is_empty_only_if_its_consumer_has_seen_the_newest_job(play):
+    _, *requests = play(Nats, "s.receive()", encode_nats("404", consumer(0, 3), FIVE_AT_3), None)
+    assert [request.split(b"HPUB $JS.API.")[1].split()[0] for request in requests] == [
+        b"CONSUMER.MSG.NEXT.dscheck.workers",
+        b"CONSUMER.INFO.dscheck.workers",
+        b"STREAM.MSG.GET.dscheck",
+    ]
+
+
 def test_a_nats_cas_expects_the_message_that_it_read(play):
     *_, read, write = play(Nats, "s.cas(1, 5, 2)", encode_nats(FIVE_AT_3, {"seq": 4}), True)
     assert b"HPUB $JS.API.STREAM.MSG.GET.dscheck " in read
     assert read.endswith(b'{"last_by_subj": "value.1"}\r\n')
     assert b"HPUB value.1 " in write
     assert write.endswith(b"Nats-Expected-Last-Subject-Sequence: 3\r\n\r\n2\r\n")
+
+
+def test_a_nats_stream_exists_only_if_the_server_confirms_its_creation(create, monkeypatch):
+    for reply, exists in (({"config": {}}, True), ("503", False), ("404", False)):
+        script = Script(monkeypatch, encode_nats(reply))
+        assert create(Nats)._try_create_stream() is exists
+        assert b"HPUB $JS.API.STREAM.CREATE.dscheck " in script.sent[-1]
 
 
 @pytest.mark.parametrize(("error", "expected"), [("Maximum Payload Violation", INVALID), ("Stale", UNKNOWN)])
@@ -476,6 +495,44 @@ def test_a_rabbitmq_error(failing, expected, is_up, create, monkeypatch):
     Script(monkeypatch, None)
     session = system.session()
     assert (find_outcome(session, session.receive), system.answers()) == (expected, is_up)
+
+
+# -- S3
+
+
+def test_an_s3_request_fails_only_if_it_was_not_sent():
+    errors = pytest.importorskip("botocore.exceptions")
+    connection = object.__new__(Connection)  # without boto3's client, which is slow to create
+    connection._settings = SimpleNamespace(bucket="b", credentials=SimpleNamespace(redact=str))
+    for error, expected in (
+        (errors.ConnectTimeoutError(endpoint_url=""), NoEffect),
+        (errors.EndpointConnectionError(endpoint_url="", error=ConnectionRefusedError("refused")), NoEffect),
+        (errors.ReadTimeoutError(endpoint_url=""), OSError),
+        (errors.ConnectionClosedError(endpoint_url=""), OSError),
+    ):
+        connection._client = Mock(**{"put_object.side_effect": error})
+        with pytest.raises(expected):
+            connection.request("put_object", Key="a")
+
+
+def test_the_removal_of_an_s3_prefix_is_retried_until_it_succeeds_or_the_time_is_over(monkeypatch):
+    monkeypatch.setattr(s3_prefix, "Connection", Mock())
+    monkeypatch.setattr(s3_prefix, "sleep", Mock())
+    monkeypatch.setattr(s3_prefix, "monotonic", count(0, 5).__next__)
+    prefix = s3_prefix.Prefix(Mock(folder=""), "run")
+    prefix._is_owned = True
+    slow_down = OSError("slow down")
+    batches = Mock(side_effect=[slow_down, NoEffect(), "a key", slow_down, slow_down, None, *[slow_down] * 3])
+
+    def remove_batch():
+        if key := batches():  # progress postpones the deadline
+            prefix._removed.add(key)
+        return bool(key)
+
+    prefix._remove_batch = remove_batch
+    prefix.release()
+    with pytest.raises(DscheckError, match=r"objects under run/ are left behind.*slow down"):
+        prefix.release()
 
 
 # -- SQL

@@ -15,6 +15,7 @@ from dscheck.recording.workloads.objects import Counter
 from dscheck.recording.workloads.workload import Workload
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("base", "former", "current", "value"),
     [

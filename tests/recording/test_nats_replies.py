@@ -55,6 +55,7 @@ def scripted(*replies: object, is_direct: bool = False) -> Iterator[NatsSession]
             yield session
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("status", STATUSES)
 def test_error_status_is_indeterminate(status: str, operation: str) -> None:

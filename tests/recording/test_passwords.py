@@ -89,7 +89,7 @@ def test_record_errors_and_their_causes_hide_the_password(form: str) -> None:
             assert not has_password("".join(traceback.format_exception(raised.value))), url
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("command", ["", *main.list_commands(None)])
 def test_misplaced_url_hides_the_password(command: str) -> None:
     for url in (FORMS[0].format("zebra//@ quux"), FORMS[0].format("zebra"), FORMS[-1].format("'zebra quux'")):

@@ -56,6 +56,7 @@ def list_faults(folder: Path) -> list[tuple[str, int, tuple[str, ...]]]:
     return [(step.fault, step.duration, step.nodes) for step in read_plan(folder).plan.steps]
 
 
+@pytest.mark.slow
 def test_a_plan_supplies_the_faults_and_the_options_that_are_not_given(saved: Path) -> None:
     changes = ("--keys", 5, "--seed", 8, "--setting", "cache_size=100")
     completed = dscheck("record", "sqlite", "--plan", saved, *CRASH[:-2], *changes, "--into", "again")
@@ -77,6 +78,7 @@ def test_replay_names_the_command_that_a_plan_lacks(saved: Path) -> None:
     assert "--verify --fault-command crash:minority INJECT HEAL" in completed.output
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("old", "new", "options", "message"),
     [

@@ -58,6 +58,7 @@ def test_postgres_replicas_are_checked_for_snapshot_isolation() -> None:
     assert result.sentence() == "history.jsonl is snapshot-isolation"
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("system", "level", "calls", "reason"),
     [

@@ -28,6 +28,7 @@ INVALID = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("name", [*map(system_param, INVALID)])
 def test_invalid_requests_are_recognised(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("dscheck.recording.systems.system.REQUEST_TIMEOUT_SECONDS", 30)

@@ -206,6 +206,7 @@ def test_messages_wait_behind_a_partition() -> None:
     assert footprint(system, "partition()", healed).leaf == DISABLED
 
 
+@pytest.mark.slow
 def test_delivery_observes_only_whether_the_partition_cuts_it() -> None:
     system, _ = run_search(peers(peers=4, partition=1))
     delivery = tree(system, "on_hello(p2) Hello() p1->p2")

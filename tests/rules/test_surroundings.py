@@ -169,7 +169,7 @@ def test_an_object_that_only_a_bound_function_holds_is_watched(bind):
     def wrong(m, s):
         return m.thing(False) and s.votes == 1
 
-    with pytest.raises(HiddenState, match=r"overdrawn|thing"):
+    with pytest.raises(HiddenState, match=r"changed.*thing"):
         explore(
             model(lambda: bind(is_overdrawn, Account()), lambda m, s: m.thing(s.votes == 2), wrong),
             deadlock=False,

@@ -114,6 +114,7 @@ def list_passed(result):
     return {test.get("name") for test in suite if all(part.tag == "system-out" for part in test)}
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("check", [explore, prove])
 def test_nothing_holds_without_an_account(check):
     result = check(Duel(), properties=["natural"])
@@ -193,6 +194,7 @@ class NeverShips(Shop):
         require(not self.store.done)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("model", "properties"),
     [(Shop, ["ordered_first", "shipped"]), (OnlyLiveness, None), (VacuousSafety, None), (NeverShips, None)],
@@ -219,6 +221,7 @@ def test_fairness_and_zero_budgets_are_named():
     assert explore(Shop, crashes=1, properties=["ordered_first"]).account.assumptions == ()
 
 
+@pytest.mark.slow
 def test_durable_without_crashes_is_a_warning():
     [warning] = explore(Shop).warnings
     assert warning.startswith("no node crashes, so durable(...) has no effect on Party.done")
@@ -256,6 +259,7 @@ def test_refinement_names_the_liveness_that_it_leaves_out():
     assert omission.what == "Duel.can_decide, Duel.decides"
 
 
+@pytest.mark.slow
 def test_a_depth_that_cuts_off_every_operation_tests_nothing():
     model = "single_copy_register"
     [name] = (

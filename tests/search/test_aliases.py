@@ -26,6 +26,7 @@ def test_a_model_parameter_takes_precedence_over_either_name(name):
     assert explore(model, **{name: 7}).params[name] == 7
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("check", "former", "current"),
     [
@@ -45,6 +46,7 @@ def test_former_fields_can_be_read_and_replaced(check, former, current):
     assert getattr(outcome, former) is getattr(outcome, current) is marker
 
 
+@pytest.mark.slow
 def test_former_names_of_traces_and_findings():
     result = explore(Greets(climbers=2))
     step = result.trace.steps[-1]

@@ -41,6 +41,7 @@ class Triggered(Request):
         return self.step == 2, self.step >= 2
 
 
+@pytest.mark.slow
 def test_holds_lists_the_properties_on_the_terminal_and_the_page() -> None:
     result = explore(Checked)
     assert "\n  checked   small, answered\n  reached   last after 2 steps\n" in str(result)

@@ -146,6 +146,7 @@ def create_counter(step: int = 1, last: int = 50, extra_property: bool = False) 
     return Counting()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changed", "reason"),
     [({"last": 10}, r"count\(\) behaves differently"), ({"extra_property": True}, "its variables, actions")],
@@ -273,6 +274,7 @@ def test_warns_if_time_runs_out_while_loading(tmp_path: Path) -> None:
     assert explore(Slow(), checkpoint=tmp_path).states == 51
 
 
+@pytest.mark.slow
 def test_options_that_conflict_with_saved_symmetry_are_refused(tmp_path: Path) -> None:
     with patch("dscheck.checker.search.reduction.symmetry.AUTO_THRESHOLD_STATES", 100):
         assert explore("two_phase_commit", nodes=4, checkpoint=tmp_path).symmetry is not None
@@ -282,6 +284,7 @@ def test_options_that_conflict_with_saved_symmetry_are_refused(tmp_path: Path) -
         explore("two_phase_commit", nodes=4, checkpoint=tmp_path, states=500)
 
 
+@pytest.mark.slow
 def test_empty_files_are_reported_as_damaged(tmp_path: Path) -> None:
     dscheck("explore", "two_phase_commit", "--checkpoint", tmp_path)
     for name in ("search.json", "command.json"):
@@ -298,6 +301,7 @@ def test_unusable_folders_and_options_are_refused(tmp_path: Path) -> None:
     assert f"cannot write a checkpoint in {tmp_path / 'file' / 'kept'}: " in nowhere.output
 
 
+@pytest.mark.slow
 def test_a_moved_model_gives_a_hint(tmp_path: Path) -> None:
     dscheck("explore", "two_phase_commit", "--checkpoint", tmp_path)
     command = json.loads((tmp_path / "command.json").read_text())
@@ -305,6 +309,7 @@ def test_a_moved_model_gives_a_hint(tmp_path: Path) -> None:
     assert f"explore MODEL --checkpoint {tmp_path}" in " ".join(dscheck("resume", tmp_path).output.split())
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("name", ["journal", "search.json", "command.json", "lock"])
 def test_unrelated_files_are_left_unchanged(name: str, tmp_path: Path) -> None:
     (tmp_path / name).write_text("[]")
@@ -313,6 +318,7 @@ def test_unrelated_files_are_left_unchanged(name: str, tmp_path: Path) -> None:
     assert (tmp_path / name).read_text() == "[]"
 
 
+@pytest.mark.slow
 def test_a_refused_command_is_not_saved_for_resume(tmp_path: Path) -> None:
     explore("two_phase_commit", states=50, checkpoint=tmp_path)
     assert "belongs to another search" in dscheck("explore", "peterson", "--checkpoint", tmp_path).output
@@ -420,6 +426,7 @@ def test_an_old_checkpoint_that_replays_is_not_repeated(tmp_path: Path) -> None:
     assert not (tmp_path / "restarted").exists()
 
 
+@pytest.mark.slow
 def test_an_interrupted_repeat_resumes(
     old_files: dict[Path, bytes], tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -454,6 +461,7 @@ def test_a_repeat_that_ends_early_is_refused(tmp_path: Path) -> None:
         explore(create_counter(last=10), checkpoint=tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("old_files")
 def test_an_edit_during_a_repeat_can_be_undone(tmp_path: Path) -> None:
     edited = create_grid(is_reordered=True, limit=3)

@@ -40,6 +40,7 @@ class Walks(Model):
         return w.at == 4
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("options", [{}, {"engine": "symbolic"}, {"symmetry": "on"}])
 def test_states_outside_a_bound_are_not_counted(options: dict[str, object]) -> None:
     result = explore(Walks(), **options)  # type: ignore[arg-type]

@@ -59,6 +59,7 @@ def test_the_trace_to_a_goal_is_a_shortest_one() -> None:
     assert "  look_down        0      0" in lines
 
 
+@pytest.mark.slow
 def test_coverage_is_optional_and_partial_for_walks() -> None:
     assert explore(Ladder()).coverage is None
     assert explore(Ladder()).to_json()["coverage"] is None

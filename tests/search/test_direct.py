@@ -141,6 +141,7 @@ def test_all_backends_make_the_same_choices(tmp_path: Path) -> None:
     assert search_json(CheckedPool(), cluster=Cluster(3))["covered"] == expected["covered"]
 
 
+@pytest.mark.slow
 def test_no_kind_of_method_falls_back_to_tracked_runs() -> None:
     profile = explore(CheckedPool(), direct="on").profile
     assert [cost.name for cost in profile if cost.tracked_runs * 10 > cost.direct_runs > 0] == []
@@ -238,6 +239,7 @@ def test_views_are_not_applied_to_all_values_of_direct_runs(monkeypatch: pytest.
     assert list_direct(result) == {"swap", "ace_on_top"}  # its five results would otherwise cover all states
 
 
+@pytest.mark.slow
 def test_items_that_are_equal_in_python_stay_distinct_states() -> None:
     class Holder(Model):
         items: list[object] = var([])
@@ -507,6 +509,7 @@ def test_errors_of_a_step_are_reported(message: str) -> None:
         explore(type("Wrong", (Late,), {"misbehave": ERRORS[message]})(), direct="on")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "step",
     [

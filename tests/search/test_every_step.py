@@ -67,7 +67,7 @@ class Forgetful(Careful):
     crashes: int = budget("crash", 1)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"workers": 1}, {"engine": "symbolic"}, {"walks": 50}])
 def test_the_violating_step_ends_the_trace(options: dict[str, object]) -> None:
     result = explore(Terms(), **options)  # type: ignore[arg-type]
@@ -99,12 +99,14 @@ def test_a_crash_is_a_step() -> None:
     assert [step.name for step in result.trace.steps] == ["stand", "crash"]
 
 
+@pytest.mark.slow
 def test_python_calls_grow_with_values_and_not_with_states() -> None:
     few, many = explore(Careful(servers=2)), explore(Careful(servers=5))
     assert many.states == 4**5
     assert many.python_calls / 5**2 < few.python_calls
 
 
+@pytest.mark.slow
 def test_a_saved_violation_is_replayed() -> None:
     saved = explore(Terms()).to_json()
     assert replay(saved, Terms()).verdict is Verdict.VIOLATED
@@ -158,6 +160,7 @@ class Jumping(Divided):
         s.term = 4
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic"])
 def test_an_exception_makes_the_model_invalid(engine: str) -> None:
     assert explore(Divided(), engine=engine).verdict is Verdict.HOLDS  # type: ignore[arg-type]

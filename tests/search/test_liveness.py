@@ -59,6 +59,7 @@ class Breaks(Lamps):
         return lamp.lit
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("engine", [*ENGINES, "auto"])
 def test_an_unreachable_goal_violates_recoverable(engine: Any) -> None:
     result = explore(Breaks(), engine=engine)

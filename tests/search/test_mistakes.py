@@ -98,7 +98,7 @@ def get_warning(result: Result) -> str:
     return warning
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(21)
 @pytest.mark.parametrize(
     ("step", "value", "annotation"),
     [
@@ -122,6 +122,7 @@ def test_a_value_outside_its_annotation(
     assert get_warning(result).endswith(f"` is annotated {annotation}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["set", "bag", "persistent", "fifo"])
 def test_a_field_of_a_message_outside_its_annotation(network: str, tmp_path: Path) -> None:
     result = check(write(tmp_path, "s.send(s, Vote(answer='Yes'))", network=network))
@@ -129,7 +130,7 @@ def test_a_field_of_a_message_outside_its_annotation(network: str, tmp_path: Pat
     assert get_warning(result).endswith("but `answer` is annotated Literal['yes', 'no']")
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"engine": "symbolic"}, {"walks": 5}, {"depth": 2}, {"workers": 2}])
 def test_every_kind_of_search_names_the_step(options: dict[str, Any], tmp_path: Path) -> None:
     assert "s1.ready = 1 after step(s1)" in get_warning(check(write(tmp_path, "s.ready = 1"), **options))
@@ -147,7 +148,7 @@ def test_an_initial_value_counts_only_if_setup_keeps_it(tmp_path: Path) -> None:
     assert get_warning(result) == "second = None at the start, but `second` is annotated Server"
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(28)
 @pytest.mark.parametrize(
     ("condition", "warning"),
     [
@@ -212,7 +213,7 @@ def test_code_without_an_effect(step: str, members: str, warning: str, tmp_path:
     assert warning in get_warning(check(write(tmp_path, step, members=members)))
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(15)
 @pytest.mark.parametrize(
     ("step", "condition"),
     [
@@ -235,6 +236,7 @@ def test_correct_code_gets_no_warning(step: str, condition: str, tmp_path: Path)
     assert check(write(tmp_path, step, condition)).mistakes == ()
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("condition", "helper"),
     [
@@ -260,6 +262,7 @@ def ranks(self, one: Ranked, two: "Missing"):
     assert check(write(tmp_path, "s.ready = self.ranks is None", members=members)).mistakes == ()
 
 
+@pytest.mark.slow
 def test_a_property_that_is_not_checked_gets_no_warning(tmp_path: Path) -> None:
     path = write(tmp_path, condition="not s.leads")
     assert check(path, properties=["known"]).mistakes == ()
@@ -280,6 +283,7 @@ def test_a_proof_warns_too(tmp_path: Path) -> None:
     assert ["`s.role` is compared with `'Leader'`" in warning for warning in proof.warnings] == [True]
 
 
+@pytest.mark.slow
 def test_a_mistake_fails_a_strict_run(tmp_path: Path) -> None:
     path = write(tmp_path, "s.role = 'Leader'", "s.ready")
     assert dscheck("explore", path).exit_code == 0

@@ -136,7 +136,7 @@ class Quits(Model):
     def register(self) -> None: ...
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(20)
 @pytest.mark.parametrize("engine", ["explicit", "symbolic", "auto"])
 @pytest.mark.parametrize("where", ["action", "always", "sometimes", "bound", "ends", "mapping"])
 def test_system_exit_in_any_method_makes_the_model_invalid(where: str, engine: Engine) -> None:
@@ -158,6 +158,7 @@ def test_any_exception_type_makes_the_model_invalid(what: str) -> None:
     assert replay(result.to_json(), model).verdict is Verdict.INVALID
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("what", ["SystemExit", "StopIteration"])
 @pytest.mark.parametrize("where", ["setup", "abstract model", "specification", "step of it"])
 def test_an_exception_outside_a_step_is_a_model_error(where: str, what: str) -> None:

@@ -94,6 +94,7 @@ def test_times_stay_out_of_the_text_and_the_json_unless_requested() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_progress_line_names_the_slowest_method(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(profile, "_MIN_PYTHON_SECONDS", 0.0)
     lines = []
@@ -116,6 +117,7 @@ def test_progress_line_names_the_slowest_method(monkeypatch: pytest.MonkeyPatch)
     assert " at test_profile.py:" in lines[-1]
 
 
+@pytest.mark.slow
 def test_command_prints_the_table() -> None:
     lines = dscheck("explore", "two_phase_commit", "--profile").output.splitlines()
     start = next(index for index, line in enumerate(lines) if line.split()[:3] == ["method", "time", "share"])

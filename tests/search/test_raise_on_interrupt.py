@@ -73,6 +73,7 @@ def test_a_reached_limit_returns_a_result(check, options, monkeypatch):
     assert (result.verdict, result.stop) == (Verdict.UNDECIDED, "time")
 
 
+@pytest.mark.slow
 def test_the_checkpoint_is_saved_before_the_exception(tmp_path):
     def press_at_20(total):
         if total == 20:

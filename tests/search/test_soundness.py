@@ -28,6 +28,7 @@ class Process(Node):
     n: Counter = var(counter(0))
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("values", [2 * 8, 100])
 def test_a_variable_may_get_many_values_in_one_step(values: int) -> None:
     class Draws(Model):

@@ -135,6 +135,7 @@ def get_refusal(result: Result) -> str:
     return reason
 
 
+@pytest.mark.slow
 def test_iteration_order_that_never_matters_keeps_the_symmetry() -> None:
     """`preside` takes the first eligible peer, but there is never more than one."""
     full, reduced = compare_with_full_search(Club)
@@ -145,6 +146,7 @@ def test_iteration_order_that_never_matters_keeps_the_symmetry() -> None:
     assert f"visited   {reduced.symmetry.visited:,} of them; the others differ only" in str(reduced)
 
 
+@pytest.mark.slow
 def test_a_special_node_is_excluded_from_its_class() -> None:
     _, reduced = compare_with_full_search(FirstPresides)
     assert reduced.symmetry is not None
@@ -152,6 +154,7 @@ def test_a_special_node_is_excluded_from_its_class() -> None:
     assert get_refusal(reduced).startswith("preside() differs from preside() under the permutation ")
 
 
+@pytest.mark.slow
 def test_tie_breaking_by_name_is_detected_during_the_search() -> None:
     _, reduced = compare_with_full_search(OldestWins)
     assert reduced.symmetry is not None
@@ -160,7 +163,7 @@ def test_tie_breaking_by_name_is_detected_during_the_search() -> None:
     assert get_refusal(reduced).endswith(", after 4 steps")
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("which", range(3))
 def test_a_property_that_names_a_node_is_checked_for_that_node(which: int) -> None:
     full, reduced = compare_with_full_search(NamesOne, which=which)
@@ -218,6 +221,7 @@ class Recorded(Club):
         spec.all(Member)[self.all(Peer).index(p)].presides = self.head is p
 
 
+@pytest.mark.slow
 def test_reduction_works_with_refinement() -> None:
     _, reduced = compare_with_full_search(Recorded)
     assert reduced.symmetry is not None
@@ -232,6 +236,7 @@ def test_an_asymmetric_abstract_model_prevents_reduction() -> None:
     assert full.finding.kind == "refines"
 
 
+@pytest.mark.slow
 def test_required_symmetry_raises_with_the_reason() -> None:
     with pytest.raises(NotSymmetric, match="coverage needs every state"):
         explore(Club(), symmetry="on", coverage=True)
@@ -269,6 +274,7 @@ class Retires(Club):
         return self.head is not None
 
 
+@pytest.mark.slow
 def test_recoverable_gives_the_same_result_with_reduction() -> None:
     full, reduced = compare_with_full_search(Retires)
     assert reduced.symmetry is not None
@@ -308,6 +314,7 @@ class Relay(Model):
         return r.laps == 9
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("fair", [1, 5])
 @pytest.mark.parametrize("on_disk", [False, True])
 def test_wrong_guess_continues_the_unreduced_search(
@@ -380,6 +387,7 @@ def test_the_images_of_the_known_values_have_a_budget(monkeypatch: pytest.Monkey
     assert get_refusal(guessed) == "permuting the nodes gives too many values that the search has not seen"
 
 
+@pytest.mark.slow
 def test_a_small_search_makes_no_guess(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(symmetry, "AUTO_THRESHOLD_STATES", 100)
     monkeypatch.delattr(symmetry_classes, "Transposition")

@@ -165,7 +165,7 @@ def test_the_setup_uses_up_the_time_limit() -> None:
     assert (result.stop, result.request.time) == ("time", HOUR)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.usefixtures("slow_setup")
 @pytest.mark.parametrize("command", ["explore", "prove"])
 def test_the_cost_of_a_command_includes_the_setup(command):

@@ -229,6 +229,7 @@ def test_an_invariant_on_hidden_data_is_checked_in_merged_states_and_audited(
     assert result.finding or "merges states in which small() differs" in result.sentence()
 
 
+@pytest.mark.slow
 def test_step_properties_see_the_real_successor() -> None:
     class Monotonic(Lag):
         @every_step
@@ -238,6 +239,7 @@ def test_step_properties_see_the_real_successor() -> None:
     assert explore(Monotonic()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [(20, Verdict.UNDECIDED), (10**9, Verdict.HOLDS)])
 def test_step_properties_are_audited(limit: int, verdict: Verdict) -> None:
     class Small(Lag):
@@ -250,7 +252,7 @@ def test_step_properties_are_audited(limit: int, verdict: Verdict) -> None:
     assert ("merges states in which small() differs" in result.sentence()) is (limit == 20)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [(20, Verdict.UNDECIDED), (10**9, Verdict.HOLDS)])
 def test_refinement_is_audited(limit: int, verdict: Verdict) -> None:
     class Count(Model):
@@ -478,6 +480,7 @@ class Uploads(Model):
         return self.phase > self.delay and not self.synced
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_compared", [True, False], ids=["near", "beyond the compared states"])
 @pytest.mark.parametrize(
     ("member", "doubt"),
@@ -515,6 +518,7 @@ class Corner(Model):
         return self.done
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "claim",
     [
@@ -529,6 +533,7 @@ def test_the_liveness_of_a_small_model_is_checked_without_the_view(claim, monkey
     assert "is undecided: @view flag merges states and so hides a violation of claim" in result.sentence()
 
 
+@pytest.mark.slow
 def test_a_violation_beyond_the_depth_is_no_fault_of_the_view() -> None:
     class Wide(Lag):
         in_sync = None
@@ -540,6 +545,7 @@ def test_a_violation_beyond_the_depth_is_no_fault_of_the_view() -> None:
     assert explore(Wide, window=5, depth=4).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_an_unreachable_goal_is_confirmed_with_direct_runs() -> None:
     class Stuck(Lag):
         in_sync = None

@@ -258,12 +258,13 @@ def test_a_search_that_stops_at_a_limit_prints_a_command_that_works():
     assert "to look deeper" not in dscheck("explore", "raft", "--depth", 2).output
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", ["--walks CommitsOnMajority", "CommitsOnMajority --walks --seed 1"])
 def test_the_number_of_walks_is_optional(arguments):
     assert "walks with seed" in dscheck("explore", *arguments.split()).output
 
 
+@pytest.mark.slow
 def test_clean_walks_are_undecided_but_can_be_accepted(tmp_path) -> None:
     report = tmp_path / "walks.xml"
     assert dscheck("explore", "peterson", "--walks", 5, "--junit", report).exit_code == 3

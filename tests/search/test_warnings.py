@@ -126,7 +126,7 @@ class Floods(Grows):
     def on_ball(self, p: Peer, m: Ball) -> None: ...
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("model", "names"),
     [

@@ -89,6 +89,7 @@ def test_own_workload(tmp_path: Path) -> None:
     assert (factory.name, factory.source, factory.has_final_read) == ("Tickets", source, False)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("statement", "problem"),
     [

@@ -106,6 +106,7 @@ def test_long_run_keeps_its_witness_and_counts_the_rest(failed_run: Run) -> None
     assert f"Left out: {omitted:,} messages." in "".join(diagram.find("p").itertext())
 
 
+@pytest.mark.slow
 def test_heartbeats_are_folded_until_they_change() -> None:
     diagram = draw([make_message(time, msg_id=time, term=time // 1000) for time in range(2000)])
     gap = "… 999 messages as above: ping"

@@ -27,6 +27,7 @@ def test_a_run_that_ends_before_its_final_reads_has_lost_nothing(level: str) -> 
         assert check_run(run, BROADCAST, [level]).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.slow
 def test_some_runs_read_before_a_further_write_repairs_a_loss() -> None:
     class Lazy(Gossip):
         interval = 0
@@ -52,7 +53,7 @@ def test_the_account_names_the_option_for_slow_replicas() -> None:
     assert "settle" in assumption
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("workload", ["echo", "broadcast"])
 @pytest.mark.parametrize(("ignored", "doubts"), [(3, 0), (1000, 1)])
 def test_heartbeats_do_not_make_up_for_replies(workload: str, ignored: int, doubts: int) -> None:

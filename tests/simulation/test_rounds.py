@@ -102,6 +102,7 @@ def test_a_broadcast_is_new_if_its_sender_begins_to_send_the_most_common_type() 
     assert send(20, "n1 n2", "heartbeat")
 
 
+@pytest.mark.slow
 def test_rounds_isolate_one_new_leader_after_another_and_call_it_first() -> None:
     rule = FaultRule((Action("partition"),), 3 * SECOND, "broadcast", 10 * MS, calls=4)
     run = run_seed(Elects, 1, rule, latency=MS, rate=3)
@@ -140,6 +141,7 @@ def test_rounds_keep_a_rate_that_the_user_gave(drawn: tuple[str, ...], keeps_rat
     assert (max(advances) <= 1.1 * SECOND) == keeps_rate
 
 
+@pytest.mark.slow
 def test_a_round_gives_each_callee_a_call_at_the_same_moment() -> None:
     run = run_seed(Echo, 1, FaultRule((Action("delay"),), 100 * MS, callees=("n0", "n2")), drawn=("rate",))
     counts = Counter((step.time, step.node) for step in run.plan.steps if isinstance(step, CallStep))
@@ -224,6 +226,7 @@ def test_a_plan_of_the_first_revision_holds_no_messages() -> None:
     assert any(one.fate == "delayed" and one.received < run.faults[0].end for one in run.messages)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize(("nodes", "cut_links"), [(3, 2), (5, 8)])
 def test_one_style_restarts_the_only_node_between_two_sides(nodes: int, cut_links: int) -> None:
     settings = Settings(nodes=nodes, faults=("partition", "kill"))
@@ -237,6 +240,7 @@ def test_one_style_restarts_the_only_node_between_two_sides(nodes: int, cut_link
     assert {node for link in cut for node in link} == set(settings.node_names) - {bridge}
 
 
+@pytest.mark.slow
 def test_a_variation_repeats_its_parent_up_to_its_start() -> None:
     settings, start = Settings(faults=FAULT_KINDS, duration=3 * SECOND), 2 * SECOND
     plan = draw_plan(settings, 0)
@@ -251,7 +255,7 @@ def test_a_variation_repeats_its_parent_up_to_its_start() -> None:
     assert execute(FakeHost(Elects), find_workload("echo"), settings, run.plan).digest == run.digest
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(35)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("duration", [5 * MS, 2 * SECOND])
 def test_a_run_has_the_chosen_fault_and_no_other(fault: str, duration: int) -> None:

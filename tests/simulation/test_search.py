@@ -177,6 +177,7 @@ def test_variations_prefer_the_run_with_a_rare_feature() -> None:
     assert not any(plan.start for plan in take_all(Seeds(SMALL, range(50), varies=False)).values())
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(("seed", "runs"), [(11, 1), (12, 11), (24, 21), (52, 1)])
 def test_a_seed_is_the_same_run_wherever_the_search_begins(seed: int, runs: int) -> None:
     alone = take_all(Seeds(SMALL, range(seed, seed + 1), varies=True))

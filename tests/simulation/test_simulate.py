@@ -388,6 +388,7 @@ def expire_after(executions: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trial, "execute", execute_and_expire)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("finished", [0, 1])
 def test_time_limit_says_how_far_a_run_got_and_needs_no_repetition(
     finished: int, monkeypatch: pytest.MonkeyPatch
@@ -436,7 +437,7 @@ def test_result_does_not_depend_on_the_workers(program: type[Echo]) -> None:
     assert essentials[0] == essentials[1] == essentials[2]
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="affinity needs Linux")
 @pytest.mark.parametrize("workers", [1, 2])
 def test_each_worker_has_its_own_core(workers: int) -> None:
@@ -486,6 +487,7 @@ def test_runs_that_differ_are_reported() -> None:
     assert (failure.repeats, failure.needed_faults) == (False, ())
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("program", "code", "text"),
     [

@@ -81,7 +81,7 @@ class StepLimitedDiagrams:
         self._diagrams.limit(**limits, steps=self.steps if "progress" in limits else None)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("layers", [True, False], ids=["layers", "no layers"])
 @pytest.mark.parametrize("seed", range(scale_count(12)))
 @pytest.mark.parametrize("model", [Greets(climbers=2), Ladder(climbers=3, top=9)], ids=["greets", "ladder"])
@@ -103,6 +103,7 @@ def test_a_search_may_be_aborted_at_any_point(
         check_agreement(expected, result, lambda: model)
 
 
+@pytest.mark.slow
 def test_a_violation_is_reported_even_without_time_for_its_trace(monkeypatch: pytest.MonkeyPatch) -> None:
     """Saturation finds the violation, and the layered search for its trace times out."""
 

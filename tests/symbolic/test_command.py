@@ -15,7 +15,7 @@ FILE = Path(ladder_models.__file__)
 SYMBOLIC = ("--engine", "symbolic")
 
 
-@pytest.mark.sampled(5, ci=5)
+@pytest.mark.sampled(20, ci=5)
 @pytest.mark.parametrize(
     ("code", "args"),
     [
@@ -77,6 +77,7 @@ def test_a_layered_search_prints_the_same_as_an_explicit_one() -> None:
     assert "a diagram of " in cost
 
 
+@pytest.mark.slow
 def test_without_layers_there_is_no_depth() -> None:
     output = dscheck("explore", "two_phase_commit", *SYMBOLIC, "--no-layers").output
     [covered] = [line for line in output.splitlines() if line.startswith("  covered")]
@@ -84,6 +85,7 @@ def test_without_layers_there_is_no_depth() -> None:
     assert "deep" not in covered
 
 
+@pytest.mark.slow
 def test_json_names_the_engine(tmp_path: Path) -> None:
     file = tmp_path / "result.json"
     assert dscheck("explore", "two_phase_commit", *SYMBOLIC, "--json", file).exit_code == 0
@@ -93,6 +95,7 @@ def test_json_names_the_engine(tmp_path: Path) -> None:
     assert data["cost"]["nodes"] > 2
 
 
+@pytest.mark.slow
 def test_a_symbolic_counterexample_replays(tmp_path: Path) -> None:
     file = tmp_path / "result.json"
     assert dscheck("explore", f"{FILE}:Overshoots", *SYMBOLIC, "--json", file).exit_code == 1

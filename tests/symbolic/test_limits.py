@@ -177,7 +177,7 @@ def test_a_state_limit_equal_to_the_state_count_suffices() -> None:
     assert explore(Ladder(), engine="symbolic", states=4).verdict is Verdict.UNDECIDED
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("depth", [0, 1, 3, 9, 99])
 def test_a_depth_limit_matches_the_explicit_search(depth: int) -> None:
     explicit, symbolic = compare_engines(
@@ -267,7 +267,7 @@ def interrupt_at_call(method: Callable[..., Any], at: int) -> Callable[..., Any]
     return call
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @EACH_STRATEGY
 @pytest.mark.parametrize("at", [1, 2, 3, 5])
 def test_ctrl_c_while_python_learns(layers: bool, at: int, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -63,7 +63,7 @@ def test_layers_applies_to_the_symbolic_engine(layers: bool) -> None:
     assert (result.verdict, result.request.layers) == (Verdict.HOLDS, layers)
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Ladder, Overshoots, Unreached, Raises, Greets])
 def test_the_verdict_is_that_of_either_engine(model: type[Model]) -> None:
     result, explicit = explore(model(), engine="auto"), explore(model())

@@ -57,6 +57,7 @@ class Bank(Model):
         self.last = (x, y, z)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "record",
     [
@@ -75,6 +76,7 @@ def test_a_guard_sees_the_logged_value():
     assert "deposit(c1, -5) requires amount > 0" in str(follow(Bank, [{"action": "deposit(c1, -5)"}]))
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("step", "last"),
     [
@@ -91,6 +93,7 @@ def test_values_get_the_declared_type(step, last):
     assert follow(Bank, [{**step, "last": last}]).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_only_open_arguments_are_tried():
     assert follow(Bank, [{"action": "spread", "x": 3, "z": 5, "last": [3, 199, 5]}]).events == 1
     assert follow(Bank, [{"action": "spread", "x": 3, "z": 5, "last": [4, 199, 5]}]).events == 0
@@ -102,6 +105,7 @@ def test_the_step_limit_applies_to_many_open_arguments():
     assert result.verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("record", "message"),
     [

@@ -30,7 +30,7 @@ def save(content, name="run.log"):
     return name
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "line"),
     [
@@ -80,6 +80,7 @@ def test_archive_with_a_file_for_each_node():
     assert "at logs.zip/c2.log, line 1 of 4" in dscheck("follow", MODEL, "logs.zip").output
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("damaged", [LINES[1][:-3], LINES[1][9:], '"node": "s1"}', "action=ask node=c2"])
 def test_broken_line_is_an_error_with_its_place(damaged):
     result = dscheck("follow", MODEL, save(f"{LINES[0]}\n{damaged}\n{LINES[1]}\n"))
@@ -88,12 +89,14 @@ def test_broken_line_is_an_error_with_its_place(damaged):
     assert "--ignore-lines" in result.output
 
 
+@pytest.mark.slow
 def test_incomplete_last_line():
     save(f"{LINES[0]}\n{LINES[1][:-3]}")
     assert "--truncated" in dscheck("follow", MODEL, "run.log").output
     assert "1 line (incomplete, at the end)" in dscheck("follow", MODEL, "run.log", "--truncated").output
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("arguments", "code"),
     [([], 2), (["run.log", "--story", "ask"], 2), (["missing.log"], 4), (["run.log", "--hidden", "asks"], 4)],

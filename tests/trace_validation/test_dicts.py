@@ -89,6 +89,7 @@ def test_any_other_key_error_is_an_error_of_the_model():
         check(Sessions, [Reading("misspell", [1])])
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("facts", "fits"),
     [
@@ -149,7 +150,7 @@ def test_a_fact_about_one_entry_does_not_list_the_dict(monkeypatch):
         ),
     ],
 )
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(8)
 def test_a_mismatch_shows_the_entry_and_its_last_change(last, shown, write):
     first = [*opened([1, 2]), Reading("lock", [1]), Reading("close", [2])]
     result = check(Sessions, [*first, *opened(range(10, 80)), last])

@@ -105,6 +105,7 @@ def test_late_json_does_not_hide_the_text_from_its_mapping(run):
     assert run(["INFO enter", *BANNER, "INFO leave", ENTER], mapping=read_words).events == 2
 
 
+@pytest.mark.slow
 def test_the_format_overrules_the_guess(run):
     damaged = ['INFO enter {"client": c1} took 3 ms', f"INFO leave {LEAVE}"]
     with pytest.raises(DscheckError, match="line 1: the line is not valid JSON"):
@@ -118,6 +119,7 @@ def test_the_format_overrules_the_guess(run):
         run([ENTER], format="yaml")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "write",
     [
@@ -156,6 +158,7 @@ def test_a_mapping_for_shiviz_need_not_pass_on_the_clock(run):
     assert run(flatten(events), mapping=read).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("lines", "message"),
     [

@@ -90,6 +90,7 @@ def list_guesses(result):
     return {kind: count for kind, count in result.liberties.items() if count}
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("model", "log", "options", "guesses", "text"),
     [
@@ -140,6 +141,7 @@ def test_a_log_that_shows_everything_needs_no_guess():
     assert "guesses:" not in str(result)
 
 
+@pytest.mark.slow
 def test_counts_cover_the_whole_run_and_not_only_the_kept_steps():
     log = [{"action": "put", "k": "a", "data": {"a": 1, "b": None}}] * 200
     assert list_guesses(follow(Store, log)) == {"guessed_arguments": 200}
@@ -156,6 +158,7 @@ def test_a_table_without_a_changed_entry_is_a_warning():
 # -- ignored fields
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("model", "log", "reason"),
     [
@@ -189,6 +192,7 @@ def test_an_ignored_field_with_values_of_the_model_is_a_doubt(model, log, reason
     assert follow(model, log, allow_vacuous=True)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "extra",
     [
@@ -241,6 +245,7 @@ def test_a_guard_may_see_equal_messages_as_one_or_as_two(guard):
     assert follow(Channel, [push(1), push(1), receive_item(1), {"action": guard}])
 
 
+@pytest.mark.slow
 def test_messages_in_flight_are_tried_before_duplicates():
     class Repeating(Channel):
         duplicates: int = budget("duplicate", 0)
@@ -297,6 +302,7 @@ def announce(*receivers, **fields):
     return {"action": "announce", "sends": [{"type": "Item", "dst": name, **fields} for name in receivers]}
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("fields", [{}, {"src": "m1"}])
 @pytest.mark.parametrize("complete", [False, True])
 def test_sends_of_an_action_without_a_node(fields, complete):

@@ -87,11 +87,13 @@ def run(tmp_path):
     return follow_states
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("states", [QUINT, STATES, [*STATES, STATES[-1]], STEPS])
 def test_a_trace_of_the_model_fits(run, states):
     assert run(states).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     "change",
     [
@@ -107,6 +109,7 @@ def test_a_changed_value_does_not_fit(run, states, change):
     assert (result.verdict, result.line) == (Verdict.VIOLATED, 1)
 
 
+@pytest.mark.slow
 def test_the_first_state_and_the_picks_are_checked(run):
     assert run(STATES[1:]).line == 0
     assert run([QUINT[0], STATES[1] | step("deposit", c="c2", amount=bigint(6))]).line == 1
@@ -138,6 +141,7 @@ def test_a_mapping_that_reads_the_states_gets_the_whole_document(run):
     assert (result.verdict, "go_idle" in str(result)) == (Verdict.VIOLATED, True)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("states", "message"),
     [
@@ -156,6 +160,7 @@ def test_a_damaged_or_foreign_trace_is_an_error(run, states, message):
         run(states)
 
 
+@pytest.mark.slow
 def test_its_own_trace_fits_whatever_the_mapping(tmp_path):
     path = tmp_path / "own.itf.json"
     document = json.loads(follow(Lock, cycle("c1", 1), keep_run=True).to_itf())

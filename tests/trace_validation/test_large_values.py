@@ -89,6 +89,7 @@ class Journal(Model):
         return len(self.seen) == len(self.entries) and (not self.entries or self.entries[-1] in self.seen)
 
 
+@pytest.mark.slow
 def test_variables_grow_and_shrink():
     count = CHUNK_SIZE + 10
     log = [{"action": "add", "number": number, "len(seen)": number + 1} for number in range(count)]
@@ -141,6 +142,7 @@ class Replicas(Model):
         return a is b or all(x != y for x in a.values for y in b.values)
 
 
+@pytest.mark.slow
 def test_a_derived_set_is_computed_once_for_each_change():
     original = vars(Replica)["values"]
     log = [{"action": "write", "args": [f"r{value % 2 + 1}", value]} for value in range(20)]

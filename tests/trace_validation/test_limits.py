@@ -26,6 +26,7 @@ def log(tmp_path, monkeypatch):
     Path("run.gz").write_bytes(gzip.compress(TEXT.encode()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["max_size", "max_line"])
 def test_size_limits_can_be_set(name):
     flag = f"--{name.replace('_', '-')}"
@@ -39,6 +40,7 @@ def test_size_limits_can_be_set(name):
         follow(Lock, "run.gz", **{name: 0})
 
 
+@pytest.mark.slow
 def test_raised_limit_admits_a_log_above_the_default(monkeypatch):
     monkeypatch.setattr("dscheck.histories.sources.size_limits.ALWAYS_ALLOWED_BYTES", 20)
     monkeypatch.setattr("dscheck.histories.sources.size_limits.MAX_RATIO", 1)
@@ -109,6 +111,7 @@ def test_long_parts_of_records_are_shortened(text):
     assert [number for number, length in enumerate(lengths) if length > MAX_OUTPUT] == []
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "read",
     [
@@ -126,6 +129,7 @@ def test_long_parts_of_readings_are_shortened(read):
     assert len(message) < MAX_OUTPUT
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     "story",
     [
@@ -181,6 +185,7 @@ def test_deep_nesting_is_a_mismatch_or_an_error_with_its_place(key, depth):
         assert len(message) < MAX_OUTPUT
 
 
+@pytest.mark.slow
 def test_facts_that_are_too_deep_to_be_read():
     facts = nest(700, lambda inner: {"c1": inner})
     Path("deep.jsonl").write_text(f"{TEXT}{json.dumps({'action': 'ask', 'state': facts})}\n")
@@ -198,6 +203,7 @@ def test_nested_lengths_are_not_a_variable():
     assert "is not a variable; write term" in describe_outcome([1], model=Dice, mapping=lambda _: reading)
 
 
+@pytest.mark.slow
 def test_endless_recursion_of_a_mapping_is_reported_as_such():
     def read(record):
         return read(record)

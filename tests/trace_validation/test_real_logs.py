@@ -28,7 +28,7 @@ def test_log_with_all_features_fits():
     assert "never taken" not in str(result)
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("name", "part", "field", "reason"),
     [

@@ -35,7 +35,7 @@ def test_bounds_are_off_and_the_account_lists_what_was_not_compared():
     assert "step on_release (never taken)" in str(follow(Lock, cycle("c1", 1)[:4]))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [
@@ -57,6 +57,7 @@ def test_values_are_compared_as_json_writes_them(right, wrong):
     assert follow(Lock, [*GRANTED, {"state": wrong}]).line == 3
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     "record",
     [
@@ -73,6 +74,7 @@ def test_ways_to_name_a_step(record):
     assert (state["c1.phase"], state["c2.phase"]) == ("Phase.IDLE", "Phase.WAITING")
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("record", "states"),
     [
@@ -88,6 +90,7 @@ def test_choices_and_facts_narrow_the_possible_states(record, states):
     assert len(follow(Dice, [{"action": "roll", **record}], until=1).states) == states
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("model", "log", "reasons"),
     [
@@ -137,6 +140,7 @@ def test_the_last_write_is_found_long_after_it():
     assert len(result.trace.steps) < 100 < len(follow(Dice, log, keep_run=True).trace.steps)
 
 
+@pytest.mark.slow
 def test_faults_need_no_budget_and_invariants_are_checked():
     log = [*cycle("c1", 1)[:3], *[{"action": "crash", "node": "s1"}] * 2, *cycle("c2", 2)]
     result = follow(Lock, log)
@@ -145,6 +149,7 @@ def test_faults_need_no_budget_and_invariants_are_checked():
     assert follow(Dice, [ROLLED, {"action": "reset"}]).finding.name == "grows"
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("record", "problem"),
     [
@@ -172,6 +177,7 @@ def test_unknown_records_are_errors_with_their_line(record, problem):
     assert problem in str(raised.value)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     "log", [[], [{"total": 0}], [{**ROLLED, "totl": 99}], [{**ROLLED, "state": {"Total": 99}}]], ids=str
 )
@@ -180,6 +186,7 @@ def test_log_that_tests_nothing_or_has_a_misspelt_variable_is_undecided(log):
     assert bool(follow(Dice, log, allow_vacuous=True)) == bool(log)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "record",
     [{"client": "c2"}, {"c": "c2", "phse": "idle"}, {"c": "c2", "fields": {"phase": "idle"}}],
@@ -222,6 +229,7 @@ def test_log_sets_the_parameters():
         follow(Lock, [0], mapping=lambda model, _: Start(crashes=model.params["crashes"] + 1))
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("read", "problem"),
     [
@@ -238,6 +246,7 @@ def test_errors_of_a_mapping_have_their_place(read, problem):
         follow(Dice, [{}], mapping=read)
 
 
+@pytest.mark.slow
 def test_sends_belong_to_the_last_step_and_may_be_complete():
     class Mapped(Lock):
         @mapping(complete_sends=True)
@@ -287,6 +296,7 @@ class RepeatedNotes(Notes):
     repeats: int = budget("duplicate", 0)
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("model", "numbers", "fits"),
     [
@@ -304,6 +314,7 @@ def test_losses_and_duplicates_need_a_declared_budget_but_no_steps(model, number
     assert follow(model, log).verdict is (Verdict.HOLDS if fits else Verdict.VIOLATED)
 
 
+@pytest.mark.slow
 def test_a_loss_that_a_guard_can_see_is_no_false_alarm():
     log = [{"action": "post"}, {"action": "on_note"}, {"action": "post"}, {"action": "time_out"}]
     assert follow(Notes, log).verdict is Verdict.VIOLATED

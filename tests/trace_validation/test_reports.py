@@ -17,6 +17,7 @@ def list_stripes(page):
     return re.findall(r'<g class="(stripe[^"]*)"', page)
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("record", "label", "actor"),
     [
@@ -37,12 +38,14 @@ def test_the_page_draws_the_step_that_does_not_fit(record, label, actor):
     assert '<p class="warning">' not in page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("story", "possible"), [("release(c1)", 0), ("release", 0), ("ask(c1); ask(c1)", 1)])
 def test_the_page_draws_the_impossible_step_of_a_story(story, possible):
     page = follow(Lock, story=story).to_html()
     assert list_stripes(page) == ["stripe"] * possible + ["stripe rejected"]
 
 
+@pytest.mark.slow
 def test_steps_that_the_model_takes_are_not_drawn_as_rejected():
     fitting = follow(Lock, cycle("c1", 1))
     violating = follow(Dice, [{"action": "roll"}, {"action": "reset"}])

@@ -88,6 +88,7 @@ def test_time_stamps_are_found_beside_a_mapping():
     assert result.verdict is UNDECIDED
 
 
+@pytest.mark.slow
 def test_time_stamps_are_found_before_json(tmp_path):
     for node, times in (("c1", (1, 9)), ("c2", (3, 4))):
         steps = zip(times, ("enter", "leave"), strict=True)
@@ -97,6 +98,7 @@ def test_time_stamps_are_found_before_json(tmp_path):
     assert follow(Mutex, tmp_path, order_by="prefix").verdict is VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("epoch", [0, 1_800_000_000])
 def test_a_time_stamp_that_goes_back_does_not_hide_the_others(epoch):
     def stamp(time):
@@ -109,6 +111,7 @@ def test_a_time_stamp_that_goes_back_does_not_hide_the_others(epoch):
     assert "the field ts goes back at log 1, line 2" in str(result)
 
 
+@pytest.mark.slow
 def test_each_log_may_have_its_own_name_for_its_time_stamps():
     first = hold("c1", 1, 9, lambda time: {"ts": 1_800_000_000 + time})
     second = hold("c2", 3, 4, lambda time: {"time": 1_800_000_000 + time})
@@ -132,6 +135,7 @@ def test_counters_of_each_log_and_durations_are_no_time_stamps():
     assert (result.verdict, result.liberties["interleaved_events"]) == (HOLDS, 2)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("model", [Mutex, Unguarded])
 @pytest.mark.parametrize("order_by", [None, "ts"])
 def test_equal_time_stamps_allow_either_order(model, order_by):
@@ -185,6 +189,7 @@ def test_a_shiviz_log_may_lack_a_host_that_is_no_node(tmp_path, other, verdict):
 ENTER, LEAVE = ({"action": name, "node": "c1"} for name in ("enter", "leave"))
 
 
+@pytest.mark.slow
 def test_logs_that_may_be_separate_runs_get_only_a_verdict_that_holds_either_way():
     for logs in ([[ENTER], [LEAVE]], [[ENTER], [ENTER]]):
         result = follow(Mutex, *logs)
@@ -201,6 +206,7 @@ def test_rotated_files_are_one_run(tmp_path):
     assert follow(Mutex, tmp_path)
 
 
+@pytest.mark.slow
 def test_each_entry_of_a_folder_is_a_run(tmp_path):
     write(tmp_path / "a" / "c1.jsonl", hold("c1", 1, 2))
     write(tmp_path / "a" / "c2.jsonl", hold("c2", 3, 4))

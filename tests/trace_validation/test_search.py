@@ -59,6 +59,7 @@ def test_more_states_than_the_beam_holds_are_all_tried():
     assert follow(Dice, [*log, {"total": 28}]).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_log_without_receipts_is_undecided_and_says_what_to_log():
     result = follow(Lock, WITHOUT_RECEIPTS)
     assert (result.verdict, result.line) == (Verdict.UNDECIDED, 2)
@@ -91,7 +92,7 @@ def test_a_missing_log_of_a_node_is_suggested():
     assert "one missing" not in str(follow(Lock, server, first, second[:2]))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize("hidden", [None, ["crash"]])
 def test_a_saved_counterexample_shows_all_sends(tmp_path, hidden):
     class AsksAtOnce(Lock):
@@ -111,6 +112,7 @@ def test_a_saved_counterexample_shows_all_sends(tmp_path, hidden):
     assert follow(Lock, file, properties=(), complete_sends=True).line == 0, "it sends nothing in set-up"
 
 
+@pytest.mark.slow
 def test_a_saved_counterexample_has_no_hidden_steps(tmp_path):
     class Skips(Dice):
         def double(self):
@@ -134,6 +136,7 @@ def test_a_saved_counterexample_has_no_hidden_steps(tmp_path):
     assert follow(Correct, file).line == 1
 
 
+@pytest.mark.slow
 def test_indented_objects_are_numbered_by_their_first_line(tmp_path):
     file, records = tmp_path / "run.json", cycle("c1", 1)
     file.write_text("".join(json.dumps(record, indent=2) + "\n" for record in records))
@@ -146,6 +149,7 @@ def test_indented_objects_are_numbered_by_their_first_line(tmp_path):
     assert follow(Lock, file, truncated=True).events == len(records) - 1
 
 
+@pytest.mark.slow
 def test_one_log_for_each_node():
     result = follow(Lock, *split(USES))
     assert (result.verdict, result.events) == (Verdict.HOLDS, len(USES))
@@ -172,6 +176,7 @@ class Shared(Model):
         w.seen = self.count = self.count + 1
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize("seed", range(5))
 def test_all_orders_are_tried_if_steps_share_a_variable(seed):
     workers = Random(seed).choices(["w1", "w2", "w3"], k=9)
@@ -195,6 +200,7 @@ def add_clocks(records):
         yield {**record, "clock": clock}
 
 
+@pytest.mark.slow
 def test_vector_clocks_order_shuffled_lines():
     log = list(add_clocks(USES))
     wrong = log[16]

@@ -13,6 +13,7 @@ def labels(result):
     return [step.label.partition(" ")[0] for step in result.trace.steps]
 
 
+@pytest.mark.slow
 def test_gaps_are_filled_with_the_fewest_steps():
     result = follow(Lock, story="ask(c1) ... crash(s1); ask(c2) ... on_grant(c2)")
     assert result.verdict is Verdict.HOLDS
@@ -22,6 +23,7 @@ def test_gaps_are_filled_with_the_fewest_steps():
     assert "story_position" not in str(result.to_json())
 
 
+@pytest.mark.slow
 def test_a_later_occurrence_of_a_step_may_be_the_one():
     story = "... on_grant(c1); release(c1); on_release; "
     story += "on_acquire(s1) Acquire() c2->s1; on_grant(c2) Grant(token=2)"
@@ -38,7 +40,7 @@ def test_choices_can_be_given():
     assert follow(Dice, story="roll chose 7, 3").verdict is Verdict.VIOLATED
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("story", "step", "reason"),
     [
@@ -58,6 +60,7 @@ def test_cut_search_is_undecided():
     assert follow(Lock, story="... release(c1)", depth=2).verdict is Verdict.UNDECIDED
 
 
+@pytest.mark.sampled(7)
 @pytest.mark.parametrize(
     ("story", "problem"),
     [
@@ -86,5 +89,6 @@ def test_an_incident_is_possible_only_in_the_faulty_model():
     assert follow(Raft(**ForgetsItsVote.caught.params), story=incident).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_a_catalogue_model_may_be_given_by_name():
     assert follow("raft", story="timeout(s1)").verdict is Verdict.HOLDS

@@ -59,6 +59,7 @@ def write(path, lines):
     return path
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize(
     ("log", "variable"),
     [
@@ -117,7 +118,7 @@ def test_python_properties_in_a_state_are_compared(value):
     assert follow(Pool, [work(is_odd=value, after={"name": "pool"})])
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("early", "late"),
     [
@@ -156,6 +157,7 @@ def test_times_that_wrap_around_are_not_sorted(times):
         follow(Pool, [work(at=times[0]), *(stop(at=time) for time in times[1:])], order_by="at")
 
 
+@pytest.mark.slow
 def test_times_in_different_named_zones_are_not_sorted():
     def check(first, second):
         log = [work(at=f"2025-10-26 {first}"), stop(at=f"2025-10-26 {second}")]
@@ -189,6 +191,7 @@ def test_a_time_without_a_zone_among_others_is_an_assumption(zone, is_assumed):
     assert ("without a zone are in UTC" in str(follow(Pool, *logs, order_by="at"))) is is_assumed
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.parametrize(
     ("local", "zoned"),
     [
@@ -210,6 +213,7 @@ def test_a_guessed_zone_decides_no_verdict(local, zoned):
         assert follow(Pool, *logs, order_by="at", time_zone="+02:00").verdict is verdict
 
 
+@pytest.mark.slow
 def test_the_given_zone_decides_the_order():
     logs = [work(at="2025-10-26 13:00:00")], [stop(at="2025-10-26T14:00:00+02:00")]
     verdicts = {"UTC": VIOLATED, "+02:00": HOLDS, "+0530": HOLDS, "GMT+2": HOLDS, "-05:00": VIOLATED}

@@ -110,7 +110,7 @@ def assert_repeats(data: dict[str, Any]) -> None:
     assert again["model"]["params"] == data["model"]["params"]
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Strict", "Raises", "Stuck", "Lazy", "Temporal", "Misses", "Jumps"])
 def test_each_kind_has_its_line_and_command(name: str) -> None:
     result = explore(load_class(Path("base.py"), name))

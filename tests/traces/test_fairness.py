@@ -137,7 +137,7 @@ def test_every_format_has_the_fairness() -> None:
 
 
 @pytest.mark.parametrize("options", [{}, {"engine": "symbolic"}, {"walks": 100}])
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(12)
 @pytest.mark.parametrize("cls", [Door, Deaf, DeafToBatches])
 def test_the_declaration_makes_the_property_hold(cls: type[Model], options: dict[str, Any]) -> None:
     neglected = find_fairness(cls(), **options).neglected

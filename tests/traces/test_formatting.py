@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dscheck import Model, Node, action, always, budget, durable, each, explore, var, volatile
 from dscheck.checker.traces.terminal import format_trace
 from dscheck.checker.traces.trace import Trace, TraceMessage
@@ -41,6 +43,7 @@ def test_consumed_messages_are_recorded() -> None:
     assert last.sent == ()
 
 
+@pytest.mark.slow
 def test_json_round_trips() -> None:
     trace = find_trace(Greets(climbers=2))
     saved = trace.to_json()

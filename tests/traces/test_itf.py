@@ -122,7 +122,8 @@ def test_messages_on_a_channel_keep_their_order():
     assert [message["value"]["term"]["#bigint"] for message in sent] == ["2", "1", "2"]
 
 
-@pytest.mark.sampled(5, ci=2)
+@pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", [name for name in models.names() if name != "etcd_raft"][::3][::-1])
 def test_counterexamples_of_the_catalogue_can_be_read(name, tmp_path):
     mutant = min(load(name).mutants, key=lambda one: one.caught.steps)

@@ -213,6 +213,7 @@ def test_every_format_shows_the_initial_choices() -> None:
     assert '0 [label="set-up\\lnow = 0"]' in render_dot(trace)
 
 
+@pytest.mark.slow
 def test_a_notebook_shows_the_same_page_in_a_frame() -> None:
     result = explore(Greets(climbers=2))
     [inside] = re.findall(r'srcdoc="([^"]*)"', result._repr_html_())

@@ -81,7 +81,7 @@ def save_result(model: Model, **options: Any) -> dict[str, Any]:
     return data
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(9)
 @pytest.mark.parametrize(
     "model",
     [
@@ -120,6 +120,7 @@ def test_an_exception_after_a_choice_is_reproduced() -> None:
     assert replay(data, RaisesAfterAChoice(top=9)).finding is None
 
 
+@pytest.mark.slow
 def test_a_disabled_step_stops_the_replay() -> None:
     outcome = replay(save_result(CommitsOnMajority()), TwoPhaseCommit())
     assert outcome.sentence() == "The trace no longer applies at step 5 of 6"
@@ -159,6 +160,7 @@ def test_changed_effects_are_listed() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_missing_effect_is_listed() -> None:
     outcome = replay(save_result(Greets(climbers=2)), Forgetful(climbers=2))
     [difference] = outcome.differences

@@ -74,6 +74,7 @@ def list_shown(steps: list[Step]) -> list[Step]:
     return [step for number, step in enumerate(steps, 1) if number not in hidden]
 
 
+@pytest.mark.slow
 def test_the_bakery_is_folded_and_starts_with_the_reason() -> None:
     result = explore_bakery()
     lines = [line.strip() for line in str(result).splitlines()]
