@@ -91,6 +91,7 @@ ONLY_WRITES = [txn("a", w("x", 1)), txn("b", w("x", 2))]
 LOSES_A_WRITE = [txn("a", w("x", 1)), txn("a", w("x", 2)), CRASH, final(txn("b", r("x", 1)))]
 ONE_READ = [txn("a", w("x", 1)), txn("b", r("x", 1))]
 CAUSAL = "pram causal-consistency causal-convergence causal-memory"
+PREFIX = "consistent-prefix cosmos-consistent-prefix"
 ORDER_FAULTS = {"linearizable": STALE, **each("sequentially-consistent coherent", MISSES_OWN_WRITE)}
 SESSION_FAULTS = {
     **each(f"read-your-writes cosmos-session {CAUSAL}", MISSES_OWN_WRITE),
@@ -138,7 +139,7 @@ def choose_isolation_fault(level):
 TRANSACTION_FAULTS = {
     **{name: choose_isolation_fault(level) for name, level in ISOLATION_LEVELS.items()},
     **dict.fromkeys(TIMESTAMPED_LEVELS, stamped(STALE)),
-    **each("consistent-prefix cosmos-consistent-prefix", SKIPS_A_WRITE),
+    **each(PREFIX, SKIPS_A_WRITE),
 }
 TRANSACTIONS = stamped([txn("a", w("y", 1)), *SINGLE_CALLS, final(txn("c", r("x", 1, 2, 3), r("y", 1)))])
 LISTS = Row(
@@ -370,7 +371,8 @@ ROWS = {
     "multi-register": without(REGISTERS, (*ISOLATION_LEVELS, *TIMESTAMPED_LEVELS)),
     "list-append": without(LISTS, ORDER_FAULTS),
     "append-list": convert(
-        extend(SINGLE_LIST, {"monotonic-writes": REORDERS_OWN_WRITES}), as_calls("append", "read")
+        extend(SINGLE_LIST, each(f"monotonic-writes {PREFIX}", REORDERS_OWN_WRITES)),
+        as_calls("append", "read"),
     ),
     "counter": COUNTER,
     "set": SET,

@@ -64,7 +64,7 @@ def test_acknowledgements_do_not_change_the_verdict(name: str) -> None:
         expected = verify(build_sequential(without_results), model=name).verdict
         assert verify(build_sequential(acknowledged), model=name).verdict is expected
         verdicts.add(expected)
-    assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED} or name == "set", (
+    assert verdicts >= {Verdict.HOLDS, Verdict.VIOLATED} or name == "set", (
         "a set's errors are all in the results of its updates"
     )
 

@@ -28,6 +28,8 @@ WRONG_LABELS: Final = {
     },
     # It reads 3, which was never written; elle-cli infers no order for it, and so finds nothing.
     "elle-cli/histories/elle/rw-register.json": Verdict.VIOLATED,
+    # It has no read, so it tests nothing.
+    "elle-cli/histories/jepsen/counter.json": Verdict.UNDECIDED,
 }
 """The correct verdicts of mislabelled histories."""
 

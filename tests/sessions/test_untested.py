@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import combinations, product
+from itertools import combinations, permutations, product
 from random import Random
 
 import pytest
@@ -31,11 +31,12 @@ def list_results(calls, index, datatype):
     ]
     if datatype == "register":
         return [None, *written]
-    return [list(subset) for size in range(len(written) + 1) for subset in combinations(written, size)]
+    select = combinations if datatype == "set" else permutations
+    return [list(subset) for size in range(len(written) + 1) for subset in select(written, size)]
 
 
 def check(calls, results, datatype):
-    write = "write" if datatype == "register" else "add"
+    write = {"register": "write", "set": "add", "append-list": "append"}[datatype]
     operations = [
         {"process": process, "key": key, "call": 2 * row, "return": 2 * row + 1}
         | ({"f": "read", "result": results[row]} if is_read else {"f": write, "argument": row + 1})
@@ -45,7 +46,7 @@ def check(calls, results, datatype):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("datatype", ["register", "set"])
+@pytest.mark.parametrize("datatype", ["register", "set", "append-list"])
 def test_no_results_violate_a_level_that_is_not_tested(datatype):
     random, untested_levels = Random(datatype), set()
     for _ in range(scale_count(300)):

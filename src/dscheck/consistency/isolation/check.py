@@ -237,7 +237,8 @@ def _check_registers(
     predicate_levels = [name for name in levels if LEVELS[name].base not in ITEM_BASES]
     item_levels = [name for name in levels if LEVELS[name].base in ITEM_BASES]
     yield from _check_graph_then_search(reduced, predicate_levels, budget)
-    yield from _check_graph_then_search(reduced.items, item_levels, budget)
+    for result in _check_graph_then_search(reduced.items, item_levels, budget):
+        yield replace(result, vacuous=False)  # a predicate read could have returned an item
 
 
 def _check_graph_then_search(

@@ -50,13 +50,17 @@ class AccessPattern:
         kept = kept[np.argsort(history.invoked[row[kept]], kind="stable")]
         return cls(history, row[kept], key[kept], is_write[kept], shows_order)
 
-    def explain_untested(self, level: BoundedLevel, *, is_set: bool = False) -> str:
+    def explain_unread(self) -> str:
+        """Return why no level is tested; empty if some may be."""
+        return "no read followed a write of its key" if self.is_write.all() else ""
+
+    def explain_untested(self, level: BoundedLevel) -> str:
         """Return what the history lacks to test a level; empty if it may lack nothing."""
-        if len(self.row) > _SAMPLE and not self._sample.explain_untested(level, is_set=is_set):
+        if len(self.row) > _SAMPLE and not self._sample.explain_untested(level):
             return ""
         writes, reads = self.is_write, ~self.is_write
-        if not reads.any():
-            return "no read followed a write of its key"
+        if reason := self.explain_unread():
+            return reason
         match level.name:
             case "read-your-writes":
                 acknowledged = writes & (self.history.outcome[self.row] == OK)
@@ -68,13 +72,13 @@ class AccessPattern:
                 return "no client wrote a key twice"
             case "writes-follow-reads" if not _precedes(reads, writes, self._process):
                 return "no client wrote after reading a key that was written"
-            case "consistent-prefix" if is_set and not _precedes(writes, writes, self.key):
-                return "no set was changed twice"
+            case "consistent-prefix" if not _precedes(writes, writes, self.key):
+                return "no key was written twice"
             case "bounded-staleness" if not (self.shows_order and _precedes(reads, reads, self.key)):
                 return self._explain_loose_bounds(level)
             case name if name in _CAUSAL_LEVELS:
-                # One read of a set can show a client's later change without its earlier one.
-                pairs = [(reads | writes, reads), (reads | writes if is_set else reads, writes)]
+                # One read of a set or list can show a client's later change without its earlier one.
+                pairs = [(reads | writes, reads), (reads | writes if self.shows_order else reads, writes)]
                 if not any(_precedes(earlier, later, self._process) for earlier, later in pairs):
                     return "no client made another call besides reading a key that was written"
         return ""

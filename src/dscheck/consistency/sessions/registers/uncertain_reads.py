@@ -229,9 +229,11 @@ class PossibleWorlds:
 
     def explain_untested(self, level: BoundedLevel) -> str:
         """Return what the history lacks to test this level; empty if it lacks nothing."""
-        if level.name == "monotonic-writes" and not self.counts["evidence"]:
+        if level.name == "monotonic-writes" and not (self.counts["evidence"] or self.accesses.has_lists):
             return "the history does not show the order of writes"
-        if level.name == "consistent-prefix" and not self._has_multi_read_transaction:
+        if level.name == "consistent-prefix" and self._has_multi_read_transaction:
+            return self._pattern.explain_unread()
+        if level.name == "consistent-prefix" and not self.accesses.has_lists:
             return "no operation read two keys"
         return self._pattern.explain_untested(level)
 

@@ -156,7 +156,7 @@ def _check_level(sets: SetHistory, level: BoundedLevel, budget: Budget) -> Level
         measures=finding.measures,
         seconds=time.perf_counter() - start,
     )
-    return mark_untested(result, sets.pattern.explain_untested(level, is_set=True))
+    return mark_untested(result, sets.pattern.explain_untested(level))
 
 
 def _apply_impossible_reads(
