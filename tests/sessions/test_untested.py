@@ -35,6 +35,12 @@ def list_results(calls, index, datatype):
     return [list(subset) for size in range(len(written) + 1) for subset in select(written, size)]
 
 
+def have_opposite_orders(results):
+    """Such lists violate every level that needs an order of the writes, whatever the sessions did."""
+    pairs = {pair for result in results if isinstance(result, list) for pair in combinations(result, 2)}
+    return any(pair[::-1] in pairs for pair in pairs)
+
+
 def check(calls, results, datatype):
     write = {"register": "write", "set": "add", "append-list": "append"}[datatype]
     operations = [
@@ -55,7 +61,8 @@ def test_no_results_violate_a_level_that_is_not_tested(datatype):
             for _ in range(random.randint(2, 5))
         ]
         choices = [list_results(calls, row, datatype) if one[1] else [None] for row, one in enumerate(calls)]
-        results = [result for chosen in product(*choices) for result in check(calls, chosen, datatype)]
+        possible = (chosen for chosen in product(*choices) if not have_opposite_orders(chosen))
+        results = [result for chosen in possible for result in check(calls, chosen, datatype)]
         untested = {result.level for result in results if result.vacuous}
         assert not untested & {result.level for result in results if result.verdict is Verdict.VIOLATED}, (
             calls
@@ -75,3 +82,13 @@ def test_a_bound_is_tested_only_if_a_read_could_have_exceeded_it(bound, is_teste
 def test_the_end_of_a_long_history_can_test_a_level():
     history = [*(("a", "write", value, None) for value in range(2100)), ("a", "read", None, 2099)]
     assert verify(history, consistency=["read-your-writes"])
+
+
+def test_lists_in_opposite_orders_are_not_blamed_on_a_session():
+    history = [
+        ("a", "append", 1),
+        ("b", "append", 2),
+        ("c", "read", None, [1, 2]),
+        ("d", "read", None, [2, 1]),
+    ]
+    assert "contradictory orders" in str(verify(history, consistency=["writes-follow-reads"]))

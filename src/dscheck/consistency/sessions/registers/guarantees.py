@@ -152,6 +152,8 @@ def _explain_violation(
 ) -> str:
     """Explain why two accesses of a session violate a guarantee. Name the writes if the values are equal."""
     prior, access = pair
+    if prior == access:  # the cycle has no step of a session
+        return f"the history shows the writes in contradictory orders, so none respects {level}"
     first, second = explainer.describe(prior), explainer.format_action(access)
 
     def name_version(step: int) -> str:
