@@ -288,7 +288,7 @@ def test_a_key_that_cannot_be_checked_is_a_doubt_and_hides_no_other(tmp_path: Pa
     mixed = [call("put", "a", key="x"), call("append", "b", key="x"), KILL, final("a", "get", key="x")]
     path = write_story(tmp_path, "kv", mixed)
     assert "the check for lost writes" in verify(path, consistency=["sequentially-consistent"]).sentence()
-    assert check(path, "linearizable") == Durability()
+    assert verify(write_story(tmp_path, "kv", [*mixed[:3], final("ab", "get", key="x")]))
     path = write_story(tmp_path, "kv", [call("put", 1, key="y"), *mixed, final("", "get", key="y")])
     assert check(path, "sequentially-consistent").violation
 
@@ -313,10 +313,10 @@ def test_a_removal_is_lost_only_if_it_removed_something(
     assert (found.violation is not None) is has_removed
 
 
-def test_records_that_the_final_reads_do_not_reach_are_left_out(tmp_path: Path) -> None:
+def test_records_that_the_final_reads_do_not_reach_are_a_doubt(tmp_path: Path) -> None:
     story = [call("send", "a", 0), call("send", "b", 1), KILL, final([[0, "a"]], "poll")]
-    [omission] = check(write_story(tmp_path, "log", story), "in-order").left_out
-    assert "sent b" in omission.reason
+    [doubt] = check(write_story(tmp_path, "log", story), "in-order").doubts
+    assert "sent b" in doubt.reason
 
 
 @pytest.mark.parametrize("is_lost", [False, True])

@@ -89,9 +89,8 @@ def test_a_lost_write_is_found_or_the_check_is_listed_as_left_out(datatype, save
 
     row = ROWS[datatype]
     if row.lost is None:
-        result = check(row.correct)
-        assert result.verdict is Verdict.UNDECIDED
-        assert "the check for lost writes" in result.sentence()
+        has_final_read = any(one.get("final") for one in row.correct)
+        assert ("the check for lost writes" in check(row.correct).sentence()) is has_final_read
         return
     assert check(row.lost).weakest_violated == ("durable",)
     assert check(row.correct).verdict is Verdict.HOLDS

@@ -96,6 +96,11 @@ class Cells(NamedTuple):
     """Why some or all of the data has no cells; empty if all has."""
 
 
+def has_cells(history: History, datatype: str) -> bool:
+    """Return whether the data type has a read of all its data."""
+    return history.micro is not None or datatype in _SPLITTERS
+
+
 def list_cells(history: History, datatype: str) -> Cells:
     """Return the cells of a history whose final reads are marked.
 

@@ -37,7 +37,7 @@ from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.definitions.implications import implies
-from dscheck.consistency.durability.cells import Cell, list_cells
+from dscheck.consistency.durability.cells import Cell, has_cells, list_cells
 from dscheck.consistency.durability.losses import LossFinder
 from dscheck.consistency.durability.timeline import Loss
 from dscheck.consistency.interpretation.passes import Interpretation
@@ -76,6 +76,7 @@ class Durability(NamedTuple):
     doubts: tuple[Doubt, ...] = ()
     warnings: tuple[str, ...] = ()
     left_out: tuple[Omission, ...] = ()
+    """The check, if it was skipped. That does not matter at a level that finds lost writes by itself."""
 
     def add_to(self, result: Verification) -> Verification:
         """Return the verification with these findings.
@@ -88,7 +89,8 @@ class Durability(NamedTuple):
         """
         is_violated = result.verdict is Verdict.VIOLATED
         if self.violation is None:
-            if is_violated or not (self.doubts or self.warnings or self.left_out):
+            left_out = () if _implies_any(result.requested_levels, _FINDING_LOSSES) else self.left_out
+            if is_violated or not (self.doubts or self.warnings or left_out):
                 return result
             results = tuple(
                 replace(checked, warnings=(*checked.warnings, *self.warnings))
@@ -96,7 +98,7 @@ class Durability(NamedTuple):
                 else checked
                 for checked in result.level_results
             )
-            account = result.account + Account(untested=self.doubts, left_out=self.left_out)
+            account = result.account + Account(untested=self.doubts, left_out=left_out)
             return replace(result, level_results=results, account=account)
         requested = (checked for checked in result.level_results if checked.level in result.requested_levels)
         is_named = any(anomaly.name == _ANOMALY for checked in requested for anomaly in checked.anomalies)
@@ -146,10 +148,12 @@ def check_durability(
     # The check of such a level covers a queue or a log, unless the level allows it to lose messages.
     if has_deliveries and (_implies_any(levels, (_DELIVERY,)) or "at-most-once" in levels):
         return Durability()
+    if history.final is None and not (has_deliveries or has_cells(history, decisions.datatype)):
+        return Durability()  # such as a lock, for which `record` gives the hint too
     if reason := _explain_inapplicable(interpretation):
-        return Durability(left_out=_leave_out(reason, levels))
+        return Durability(left_out=_leave_out(reason))
     if history.final is None:
-        return Durability(left_out=_leave_out("no read is marked as final", levels, "mark the final reads"))
+        return Durability(left_out=_leave_out("no read is marked as final", "mark the final reads"))
     if has_deliveries:
         return _check_deliveries(history, decisions.datatype)
     cells, obstacle = list_cells(history, decisions.datatype)
@@ -164,7 +168,7 @@ def check_durability(
         allows_lost_updates=not _implies_any(levels, (*_WITHOUT_LOST_UPDATES, "convergent")),
     )
     durability = _check_cells(history, cells, finder)
-    return durability._replace(left_out=_leave_out(obstacle, levels)) if obstacle else durability
+    return durability._replace(left_out=_leave_out(obstacle)) if obstacle else durability
 
 
 def _explain_inapplicable(interpretation: Interpretation) -> str:
@@ -184,12 +188,7 @@ def _explain_inapplicable(interpretation: Interpretation) -> str:
     return ""
 
 
-def _leave_out(
-    reason: str, levels: Sequence[str], remedy: str = "request linearizable"
-) -> tuple[Omission, ...]:
-    """Return the omission of the check, unless one of the levels finds lost writes by itself."""
-    if _implies_any(levels, _FINDING_LOSSES):
-        return ()
+def _leave_out(reason: str, remedy: str = "request linearizable") -> tuple[Omission, ...]:
     remedy += ", or remove the hint whole_final_reads"
     return (Omission("the check for lost writes", 1, reason, remedy, may_hide_violation=True),)
 
@@ -243,10 +242,11 @@ def _check_deliveries(history: History, datatype: str) -> Durability:
     """
     [result] = get_data_type(datatype).check_guarantees(history, [_DELIVERY], Limits())
     if not result.anomalies:
-        reasons = [doubt.reason for doubt in result.account.doubts if doubt not in history.account.doubts]
-        reason = result.covered if result.verdict is Verdict.UNDECIDED else next(iter(reasons), "")
-        # No level finds a loss in what was never read.
-        return Durability(left_out=_leave_out(reason, (), "read to the end") if reason else ())
+        if result.verdict is Verdict.UNDECIDED:
+            return Durability(doubts=(Doubt(f"a message may be lost: {result.covered}", "read to the end"),))
+        return Durability(
+            doubts=tuple(one for one in result.account.untested if one not in history.account.untested)
+        )
     anomaly = result.anomalies[0]
     rows, sentence = anomaly.witness.operations, anomaly.witness.sentence
     if history.invoked[list(rows)].min(initial=NEVER) >= _find_due_position(history):
