@@ -56,7 +56,8 @@ def test_only_vacuous_properties_are_undecided(engine: str) -> None:
     result = explore(Vacuous, engine=engine)  # type: ignore[arg-type]
     assert result.sentence() == "Vacuous is undecided: nothing was tested: every property is vacuous"
     assert result.exit_code == 3
-    assert explore(Vacuous, allow_vacuous=True).verdict is Verdict.HOLDS
+    accepted = explore(Vacuous, allow_vacuous=True)
+    assert (accepted.verdict, "but nothing was tested" in accepted.sentence()) == (Verdict.HOLDS, True)
     assert explore(Checked, properties=["answered"]).verdict is Verdict.UNDECIDED
 
 

@@ -587,3 +587,8 @@ def test_failed_check_has_a_page_for_the_pytest_plugin() -> None:
 def test_a_mistyped_option_does_not_become_an_argument_of_the_program() -> None:
     completed = dscheck("simulate", "test", "-w", "echo", "--bin", "node", "\N{EN DASH}-nemesis", "partition")
     assert (completed.exit_code, "-nemesis' is not an option" in completed.output) == (2, True)
+
+
+def test_accepted_runs_that_tested_nothing_say_so_first() -> None:
+    result = run(Gossip, runs=1, seconds=0.001, allow_vacuous=True)
+    assert result.sentence().startswith("no violation in 1 run, but nothing was tested")

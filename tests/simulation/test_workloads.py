@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import cycle
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from dscheck.common.account import Account
 from dscheck.common.errors import DscheckError
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import MILLISECOND, CallStep
-from dscheck.simulation.checking import check_run
+from dscheck.simulation.checking import check_run, conclude_check
 from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.rpc import Body, MalformedReplyError, NodeSession, Reply, WrongResultError
 from dscheck.simulation.trace import Run
@@ -123,6 +126,19 @@ def test_set_may_list_an_element_twice() -> None:
 def test_run_without_steps_is_vacuous(workload: str) -> None:
     check = Exchange(workload, Server(workload), ()).check()
     assert (check.verdict, check.is_vacuous) == (Verdict.UNDECIDED, True)
+
+
+def test_an_untested_level_does_not_make_an_undecided_run_vacuous() -> None:
+    run = Exchange("lin-kv", Server("lin-kv")).check()
+    [checked] = run.verification.level_results
+    untested = replace(checked, level="monotonic-reads", vacuous=True)
+
+    def is_vacuous(verdict: Verdict) -> bool:
+        results, levels = (replace(checked, verdict=verdict), untested), (checked.level, untested.level)
+        verification = replace(run.verification, level_results=results, requested_levels=levels)
+        return conclude_check(SimpleNamespace(failure=None, account=Account()), verification).is_vacuous
+
+    assert (is_vacuous(Verdict.HOLDS), is_vacuous(Verdict.UNDECIDED)) == (True, False)
 
 
 def test_check_that_gave_up_is_not_vacuous() -> None:

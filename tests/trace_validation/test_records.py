@@ -186,6 +186,11 @@ def test_log_that_tests_nothing_or_has_a_misspelt_variable_is_undecided(log):
     assert bool(follow(Dice, log, allow_vacuous=True)) == bool(log)
 
 
+def test_an_accepted_log_without_a_step_says_so_first():
+    accepted = follow(Dice, [{"total": 0}], allow_vacuous=True)
+    assert accepted.sentence().endswith("but the log shows no step of the model")
+
+
 @pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     "record",

@@ -72,7 +72,7 @@ class HistoryChecks:
         self._data_type = get_data_type(self.datatype)
         self.requested = list(dict.fromkeys(map(resolve, interpretation.decisions.levels)))
         """The requested levels, with their families; empty for the default."""
-        self._budget = budget
+        self._budget, self._start = budget, budget.elapsed()
         self._abort_reason = budget.exhausted_reason
         """Why no further level is checked; empty while checking may continue."""
         self.left_out: npt.NDArray[np.bool_] | None = None
@@ -145,7 +145,7 @@ class HistoryChecks:
             size, option = plural(_MAX_UNREQUESTED_OPERATIONS, "operation"), format_option("consistency")
             reason = f"above {size}, it is checked only if you request it with {option}"
             return [mark_unchecked(name, reason) for name in sessions.DEFAULT_LEVELS]
-        with self._budget.shortened(max(UNREQUESTED_SECONDS, self._budget.elapsed())):
+        with self._budget.shortened(max(UNREQUESTED_SECONDS, self._budget.elapsed() - self._start)):
             results = self._check_or_abort(Family.SESSIONS, sessions.DEFAULT_LEVELS)
         if self._abort_reason != INTERRUPT_REASON:
             self._abort_reason = self._budget.exhausted_reason

@@ -133,9 +133,11 @@ def _explain_undecided(verification: Verification) -> Doubt:
     account = verification.account
     if verification.abort_reason:
         return Doubt(verification.abort_reason)
-    if account.obstacle:
+    result = next((one for one in verification.level_results if one.verdict is not Verdict.HOLDS), None)
+    # Other runs can make up for a level that was not tested, but not for another that is undecided.
+    is_of_one_level = bool(account.doubts and account.doubts[0].level)
+    if result is None or (account.obstacle and not is_of_one_level):
         return account.doubts[0] if account.doubts else Doubt(account.obstacle)
-    result = next(result for result in verification.level_results if result.verdict is not Verdict.HOLDS)
     return Doubt(f"the check of {result.level} was inconclusive ({result.covered})")
 
 

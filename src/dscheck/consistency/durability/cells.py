@@ -232,8 +232,10 @@ def _split_collection(steps: Sequence[_Step], initial: Any) -> Iterator[Cell]:
             raise _NotUnderstoodError
         element = step.argument
         if step.function in ("zadd", "zincrby"):  # each adds the member if it is missing, unless it has XX
-            element, _, *options = step.argument
-            if "XX" in map(str.upper, options):
+            if not isinstance(step.argument, tuple) or not step.argument:
+                raise _NotUnderstoodError
+            element = step.argument[0]
+            if any(str(option).upper() == "XX" for option in step.argument[2:]):
                 continue
         changes[name := typed_key(element)].append(step)
         elements[name] = element

@@ -168,6 +168,8 @@ def _check_level(history: History, level: str) -> LevelResult:
         reasons.append("some conflicting transactions have equal timestamps, so their order is unknown")
     if level.startswith("strong-timestamped") and not history.ordered_in_time:
         reasons.append("the history has no real-time order between sessions")
+    # Without reads, only conflicts between writers, or their order in a session or in time, can be wrong.
+    compares_writers = transactions > 1 and level != "timestamped-serializable"
     return LevelResult(
         level=level,
         verdict=choose_verdict(anomalies, reasons),
@@ -175,9 +177,7 @@ def _check_level(history: History, level: str) -> LevelResult:
         algorithm=_ALGORITHM,
         anomalies=anomalies,
         warnings=tuple(reasons),
-        # Without reads, only conflicts between writers, or their order in a session or in time, can be wrong.
-        vacuous=not (reads or anomalies or reasons)
-        and (transactions < 2 or level == "timestamped-serializable"),
+        vacuous=not (reads or compares_writers or anomalies or reasons),
         seconds=time.process_time() - start,
     )
 

@@ -1,8 +1,9 @@
 """Decide whether a history of objects is *falsifiable*: whether other results could have violated it.
 
-write(1), write(2)          is not: a write is possible in every state, and returns nothing
-generate() -> 7             is not: one id cannot be a duplicate
-acquire(), acquire()        is: the second call must fail
+    write(1), write(2)          a write is possible in every state, and returns nothing
+    generate() -> 7             one id cannot be a duplicate
+
+Neither is falsifiable. But `acquire(), acquire()` is, since the second call must fail.
 """
 
 from __future__ import annotations
@@ -30,10 +31,8 @@ def explain_unfalsifiable(history: History, specification: Specification) -> str
         # A call may be impossible although it returns nothing, like a booking of a taken seat. And without
         # declarations, a result that never changes may be a mere acknowledgement.
         is_varied = len(np.unique(history.result[history.outcome == OK])) > 1
-        is_tested = (is_varied and is_falsifiable(history, specification)) or _may_refuse(
-            history, specification
-        )
-        return "" if is_tested else NO_OBSERVATION
+        observes = is_varied and is_falsifiable(history, specification)
+        return "" if observes or _may_refuse(history, specification) else NO_OBSERVATION
     if not is_falsifiable(history, specification):
         return NO_OBSERVATION
     return get_exact_type(specification).explain_untested(history)
@@ -67,6 +66,6 @@ def _is_refused(calls: list[Call], specification: Specification) -> bool:
             state = specification.step(state, call)
             if state is REFUSED or isinstance(state, OneOf):  # not all of several states are followed
                 return True
-    except Exception:
+    except Exception:  # `step` may fail on these calls, which are not those of the history
         return True
     return False

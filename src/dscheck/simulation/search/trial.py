@@ -151,7 +151,7 @@ class Trial:
         if self.run.limit:
             return self.run.limit.doubt
         doubts = self.run.recovery_doubts or self.run.account.doubts
-        return doubts[0] if doubts else Doubt(self.check.reason)
+        return doubts[0] if doubts else Doubt(self.check.reason, is_vacuity=self.check.is_vacuous)
 
 
 @dataclass(frozen=True, kw_only=True)
