@@ -104,8 +104,8 @@ def test_a_lost_update_of_a_list_is_reported_as_such():
 
 def test_a_stale_read_of_a_register_is_an_rw_edge_to_the_write_that_it_missed():
     transactions = [
-        [["w", "x", 1]],
-        [["r", "x", 1], ["w", "x", 2], ["w", "y", 2]],
+        [["w", "x", 1], ["w", "z", 1]],
+        [["r", "z", 1], ["w", "x", 2], ["w", "y", 2]],
         [["r", "y", 2], ["r", "x", 1]],
     ]
     history = [{"process": at, "txn": txn, "call": at, "return": 9} for at, txn in enumerate(transactions)]

@@ -34,8 +34,10 @@ class Calls(Model):
         self.last = number
         try:
             self.result = repr(self.call(number))
-        except (LookupError, ValueError) as error:
-            self.result = type(error).__name__
+        except LookupError:  # a call of `type` would give all runs built-in containers instead of proxies
+            self.result = "LookupError"
+        except ValueError:
+            self.result = "ValueError"
 
     @always
     def is_as_in_python(self):
@@ -110,8 +112,10 @@ CASES = [
 def call_in_python(call: str, x: object) -> str:
     try:
         return repr(eval(call, {"x": x}))
-    except (LookupError, ValueError) as error:
-        return type(error).__name__
+    except LookupError:
+        return "LookupError"
+    except ValueError:
+        return "ValueError"
 
 
 @pytest.mark.parametrize(("variable", "direct"), CASES)
