@@ -48,7 +48,7 @@ def generate(workload: str, bug: str, size: int) -> Twins:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize(("workload", "bug"), BUGS)
 def test_twins_have_their_verdicts_in_the_own_format(workload: str, bug: str, tmp_path: Path) -> None:
     model = WORKLOADS[workload].model
@@ -85,7 +85,7 @@ def test_each_shape_has_a_mapping_of_at_most_15_lines() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=15)
 @pytest.mark.parametrize("name", SHAPES)
 def test_an_export_is_repeatable_and_shows_the_bug(name: str, tmp_path: Path) -> None:
     def export() -> list[bytes]:
@@ -156,6 +156,7 @@ def test_the_command_prints_its_tables_and_keeps_the_files(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

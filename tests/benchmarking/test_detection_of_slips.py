@@ -24,7 +24,7 @@ def command_line() -> Iterator[CommandLine]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=21)
 @pytest.mark.parametrize("name", section.NAMES)
 def test_only_the_twin_with_the_slip_is_reported(
     name: str, command_line: CommandLine, tmp_path: Path

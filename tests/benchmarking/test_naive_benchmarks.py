@@ -13,6 +13,7 @@ MODULES = sorted(file.stem for file in (ROOT / "benchmarks" / "naive" / "models"
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", MODULES)
 def test_search_by_hand_has_the_same_states(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(ROOT)

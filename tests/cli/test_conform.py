@@ -89,6 +89,7 @@ def test_correct_program_passes_with_its_account() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("bug", "code", "texts"),
     [

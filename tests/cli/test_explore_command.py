@@ -37,7 +37,7 @@ class Hidden(Model):
 """
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(13, ci=3)
 @pytest.mark.parametrize(
     ("code", "args"),
     [

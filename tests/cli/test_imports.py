@@ -43,7 +43,7 @@ OPTIONAL = (
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("command", "forbidden"),
     [

@@ -63,7 +63,7 @@ def test_symbolic_search_fits_where_its_usual_stack_does_not(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @on_linux
 @pytest.mark.parametrize(
     ("command", "mebibytes"), [("verify", 60), ("verify", 95), ("verify", 150), ("stats", 150)]

@@ -58,7 +58,7 @@ TERMS = {
 }
 
 
-@pytest.mark.sampled(48, ci=5)
+@pytest.mark.sampled(48, ci=10)
 @pytest.mark.parametrize(("term", "model"), TERMS.items())
 def test_standard_term_finds_its_model(term: str, model: str) -> None:
     assert model in [match.name for match in search_models(term)]

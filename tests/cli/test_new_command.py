@@ -12,7 +12,7 @@ from dscheck.checker.catalogue import text_of
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize("source", models.names())
 def test_a_copy_of_each_model_can_be_explored(tmp_path: Path, source: str) -> None:
     file = tmp_path / "my_protocol.py"

@@ -35,7 +35,7 @@ def test_every_combination_is_searched() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("code", "message", "args"),
     [

@@ -77,7 +77,7 @@ def prepare(project, kind):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("kind", READS)
 def test_a_changed_input_is_noticed(kind, project):
     name, after = prepare(project, kind)

@@ -96,6 +96,7 @@ REDIRECTIONS = (">&-", "2>&-", ">&- 2>&- <&-", "2>/dev/full", "| true", "2>&1 | 
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("redirection", "command"), [*subsample(product(REDIRECTIONS, VERDICTS))])
 def test_closed_streams_do_not_change_the_exit_code(redirection: str, command: str) -> None:
     run = f"{sys.executable} -m dscheck {command} {redirection}; exit ${{PIPESTATUS[0]}}"

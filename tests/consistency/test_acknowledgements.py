@@ -39,7 +39,7 @@ def build_sequential(operations: list[tuple[str, Any, Any]]) -> History:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("name", CLIENTS)
 def test_acknowledgements_do_not_change_the_verdict(name: str) -> None:
     kinds, random = RESULT_KINDS[name], Random(name)

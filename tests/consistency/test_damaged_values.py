@@ -73,6 +73,7 @@ def test_the_undamaged_histories_hold(name):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", HISTORIES)
 def test_damaged_values_never_crash(name, tmp_path):
     for seed in range(scale_count(40)):

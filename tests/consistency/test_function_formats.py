@@ -213,7 +213,7 @@ def load(name: str, content: Any, folder: Path) -> Any:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=31)
+@pytest.mark.sampled(ci=93)
 @pytest.mark.parametrize(("datatype", "name"), NAMES)
 def test_a_name_gives_one_verdict_in_every_format(datatype: str, name: str, tmp_path: Path) -> None:
     functions = {

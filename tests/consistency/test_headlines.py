@@ -46,6 +46,7 @@ def generate_timestamped(rng: Random) -> History:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("generate", [generate_bank, generate_register, generate_timestamped])
 @pytest.mark.parametrize("time", [None, 0.0])
 def test_exit_code_is_1_exactly_if_a_level_is_violated(generate: Any, time: float | None) -> None:

@@ -65,7 +65,7 @@ def generate(random: Random, functions: list[str]) -> list[Record]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("seed", range(10))
 @pytest.mark.parametrize("functions", ["get put cas", "get put cas delete", "get put append cas delete"])
 def test_verdicts_agree_with_brute_force(functions: str, seed: int) -> None:

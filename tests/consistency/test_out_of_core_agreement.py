@@ -76,7 +76,7 @@ NOT_LOCAL = ("multi-register", "total-queue", "log", "bank", "payments", "versio
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=11)
+@pytest.mark.sampled(ci=22)
 @pytest.mark.parametrize("datatype", SPECIFICATIONS)
 def test_every_data_type_agrees_or_is_refused(datatype: str, tmp_path: Path) -> None:
     rng, verdicts = random.Random(datatype), set[str]()

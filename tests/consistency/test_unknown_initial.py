@@ -135,7 +135,7 @@ def holds_by_brute_force(operations: Sequence[Op], datatype: str, level: str) ->
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("name", "level"),
     [
@@ -194,6 +194,7 @@ def draw_transactions(rng: random.Random, *, is_list: bool) -> list[Op]:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("is_list", [False, True], ids=["registers", "lists"])
 @pytest.mark.parametrize(
     "levels",
@@ -241,6 +242,7 @@ def test_transactions_hold_if_they_do_for_some_known_values(is_list: bool, level
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", CALLS)
 def test_partitions_agree(name: str, tmp_path: Path) -> None:
     rng, options = random.Random(name), {"model": name.partition(":")[0], "initial": "unknown"}

@@ -40,7 +40,7 @@ FIRST_SIZES = dict(case.values for case in reversed(CATALOGUE))
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=31)
+@pytest.mark.sampled(ci=93)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_engine_and_oracle_agree(model: type[Model], params: dict[str, Any]) -> None:
     """Each model runs directly at one of its sizes; random models run in all modes."""

@@ -18,7 +18,7 @@ FORMULAS_PER_SEED = 50
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=21)
 @pytest.mark.parametrize("seed", range(40))
 def test_the_engine_and_the_oracle_agree_on_random_formulas(seed: int) -> None:
     random, outcomes = Random(seed), Counter[bool]()

@@ -94,7 +94,7 @@ def test_a_duplicate_that_the_search_would_miss_is_refused(direct: Any) -> None:
         explore(build(("append",), "list"), direct=direct)
 
 
-@pytest.mark.sampled(9)
+@pytest.mark.sampled(9, ci=3)
 @pytest.mark.parametrize("direct", DIRECT_MODES)
 @pytest.mark.parametrize("checked", ["list", "ends", "constant"])
 def test_a_model_whose_objects_are_those_of_python_holds(checked: str, direct: Any) -> None:

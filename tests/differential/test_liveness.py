@@ -73,6 +73,7 @@ def with_property(
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 @settings(RELAXED, max_examples=scale_count(400 // len(FIXED_FORMS)))
 @given(

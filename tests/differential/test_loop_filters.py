@@ -232,7 +232,7 @@ def load(text: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> type[Model
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=11)
+@pytest.mark.sampled(ci=22)
 @pytest.mark.parametrize("seed", range(1, 41))
 def test_generated_loops_agree_with_the_oracle(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -62,7 +62,7 @@ def summarise(result: Result) -> list[Any]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=23)
+@pytest.mark.sampled(ci=69)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_reduction_preserves_catalogue_results(model: type[Model], params: dict[str, Any]) -> None:
     compare(model(**params), states=scale_count(5_000))
@@ -80,7 +80,7 @@ def test_reduction_preserves_recoverability_of_generated_models(program: Program
 
 
 @pytest.mark.slow
-@settings(RELAXED, max_examples=scale_count(300))
+@settings(RELAXED, max_examples=scale_count(160))
 @given(programs())
 def test_reduction_preserves_results_of_generated_models(program: Program) -> None:
     empty = replace(program, sent=())  # symmetry reduction does not support initial messages

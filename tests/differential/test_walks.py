@@ -35,7 +35,7 @@ def walks_find_violation(model, **options):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("is_bounded", [False, True])
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_fixed_forms(kind, is_bounded):

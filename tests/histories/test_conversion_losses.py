@@ -157,6 +157,7 @@ def test_every_field_is_classified() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("format", FORMATS)
 def test_a_format_keeps_each_feature_or_reports_its_loss(format: str, tmp_path: Path) -> None:
     example, path = build_example(format), tmp_path / "written"

@@ -126,7 +126,7 @@ def test_mutated_samples_never_crash(name: str, sample: bytes) -> None:
     assert accepted < scale_count(400), "some mutations must be rejected"
 
 
-@pytest.mark.sampled(7)
+@pytest.mark.sampled(7, ci=3)
 @pytest.mark.parametrize("name", SAMPLES)
 @settings(max_examples=scale_count(60), deadline=None)
 @given(

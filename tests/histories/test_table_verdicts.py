@@ -35,7 +35,7 @@ TWO_LINES = """
 """
 
 
-@pytest.mark.sampled(23)
+@pytest.mark.sampled(23, ci=3)
 @pytest.mark.parametrize("name", ["msg", "message", "kind", "event_type", "stage", "state", "step", "status"])
 @pytest.mark.parametrize("words", ["call return", "invoke ok", "START END", "begin commit", "enter exit"])
 def test_event_column_is_detected_by_its_values(name: str, words: str, tmp_path: Path) -> None:
@@ -228,6 +228,7 @@ def test_native_times_that_look_like_milliseconds_leave_staleness_undecided(tmp_
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("null", ["<nil>", "(nil)", "\\N", "undefined", "none", "Null", "NIL"])
 def test_other_spellings_of_null(null: str, tmp_path: Path) -> None:
     """Such a spelling is a value only if it is the argument of a write. Otherwise it is null."""

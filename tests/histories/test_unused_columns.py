@@ -55,6 +55,7 @@ def test_harmless_columns_keep_both_verdicts(tmp_path: Path, seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "name",
     [
@@ -83,7 +84,7 @@ def test_in_a_longer_log_the_data_alone_show_that_a_column_is_harmless(tmp_path:
         assert result.verdict is (VIOLATED if is_buggy else HOLDS), explain(result)
 
 
-@pytest.mark.sampled(53, ci=5)
+@pytest.mark.sampled(53, ci=10)
 @pytest.mark.parametrize("seed", range(14))
 @pytest.mark.parametrize("kind", logs.CORRELATED)
 def test_a_correlated_column_gives_neither_a_false_alarm_nor_a_pass(

@@ -42,7 +42,7 @@ def assert_matches_oracle(history: History) -> None:
             assert all(a.target == b.source for a, b in zip(edges, edges[1:] + edges[:1], strict=True))
 
 
-@pytest.mark.sampled(3)
+@pytest.mark.sampled(3, ci=2)
 @pytest.mark.parametrize(("transactions", "operations", "step"), [(2, 1, 1), (3, 1, 1), (2, 2, 2)])
 def test_all_small_histories_match_the_oracle(transactions: int, operations: int, step: int) -> None:
     """At the largest size, only every second history is checked, to save time."""

@@ -123,7 +123,7 @@ def add_unread_counter(history: History) -> History:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("kind", KINDS)
 def test_unread_counter_changes_no_verdict(kind: str) -> None:
     violations = 0

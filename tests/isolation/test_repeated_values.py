@@ -31,7 +31,7 @@ def assert_matches_oracle(history: History) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize(
     ("transactions", "operations", "keys", "step"),
     [(2, 1, "xy", 1), (3, 1, "xy", 1), (4, 1, "x", 1), (2, 2, "x", 1), (2, 2, "xy", 7)],

@@ -34,7 +34,7 @@ def assert_matches_oracle(history: History) -> None:
             assert all(a.target == b.source for a, b in zip(edges, edges[1:] + edges[:1], strict=True))
 
 
-@pytest.mark.sampled(2)
+@pytest.mark.sampled(2, ci=3)
 @pytest.mark.parametrize(
     ("transactions", "operations"), [(2, 1), (3, 1), pytest.param(2, 2, marks=pytest.mark.slow)]
 )

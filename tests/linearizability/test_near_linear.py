@@ -52,7 +52,7 @@ def test_every_data_type_is_tested() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("datatype", MENUS)
 def test_agrees_with_brute_force_on_all_small_histories(datatype: str) -> None:
     counts: dict[Verdict | None, int] = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, None: 0}

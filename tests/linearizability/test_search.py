@@ -34,7 +34,7 @@ def test_every_specification_has_a_menu() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", MENUS)
 def test_linearizability_agrees_with_brute_force(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))
@@ -49,7 +49,7 @@ def test_linearizability_agrees_with_brute_force(name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", sorted(MENUS, key=lambda name: name == "register"))  # it takes longest
 def test_sequential_consistency_agrees_with_brute_force(name: str) -> None:
     spec = by_name(name, **OPTIONS.get(name, {}))

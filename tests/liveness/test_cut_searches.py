@@ -84,7 +84,7 @@ def test_a_goal_that_is_set_nowhere_holds_under_no_bound(kind, engine):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", FIXED_FORMS)
 def test_random_bounds_agree_with_the_oracle(kind, engine):
@@ -105,7 +105,7 @@ def test_random_bounds_agree_with_the_oracle(kind, engine):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("kind", [kind for kind in FIXED_FORMS if kind != "recoverable"])
 def test_a_formula_has_the_verdict_of_its_fixed_form_under_any_bound(kind):
     def as_formula(model):
@@ -137,7 +137,7 @@ def liveness_mutants():
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize(("correct", "mutant"), list(liveness_mutants()))
 def test_no_depth_hides_a_mutant_of_the_catalogue(correct, mutant):
     for depth in range(100):

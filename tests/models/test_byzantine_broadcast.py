@@ -9,6 +9,7 @@ from dscheck.models.consensus.byzantine_broadcast import ByzantineBroadcast
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("traitors", [1, 2])
 def test_needs_more_than_three_times_as_many_processes_as_traitors(traitors: int) -> None:
     for processes in range(3 * traitors, 3 * traitors + 2):

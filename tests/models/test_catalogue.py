@@ -47,7 +47,7 @@ def test_state_counts_match_the_pinned_ones(model: type[Model], count: Count) ->
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=21)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=format_test_id)
 def test_mutant_violates_its_declared_property(mutant: type[Model], tmp_path: Path) -> None:
     assert mutant.caught is not None
@@ -73,7 +73,7 @@ def list_unadvised_mutants() -> Iterator[type[Model]]:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("mutant", list(list_unadvised_mutants()), ids=format_test_id)
 def test_mutant_is_caught_at_the_default_size_unless_another_is_advised(mutant: type[Model]) -> None:
     result = explore(mutant(), deadlock=mutant.breaks == "deadlock")

@@ -80,6 +80,7 @@ class Ordered(Isolation):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("level", "inserts", "verdict"),
     [
@@ -95,6 +96,7 @@ def test_serializable_level_admits_a_serial_order(level: str, inserts: int, verd
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("level", ["read-committed", "snapshot-isolation"])
 def test_an_acyclic_graph_implies_a_serial_order(level: str) -> None:
     assert explore(Ordered(level=level), properties=["graph_agrees"]).verdict is Verdict.HOLDS

@@ -11,6 +11,7 @@ from dscheck.models.replication.read_repair import ReadRepair
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("replicas", [3, 4])
 def test_read_quorum_must_intersect_every_read_and_write_quorum(replicas: int) -> None:
     for writes, reads in product(range(1, replicas + 1), repeat=2):

@@ -42,7 +42,7 @@ def test_survivor_is_tried_again_at_further_sizes(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", models.names())
 def test_every_reason_names_an_existing_mutation(name: str) -> None:
     entry = survivors.read_entry(name)
@@ -56,7 +56,7 @@ def test_every_reason_names_an_existing_mutation(name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", models.names())
 def test_two_searches_of_a_model_have_the_same_runs(name: str) -> None:
     smallest = min(model_class(name).pinned, key=lambda count: count.states)

@@ -21,7 +21,7 @@ def test_state_counts_match_tlc() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("mutant", Voting.mutants, ids=lambda mutant: mutant.__name__)
 def test_every_mutant_chooses_two_values(mutant: type[Voting]) -> None:
     result = explore(mutant(), properties=["consensus"])

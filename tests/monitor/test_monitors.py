@@ -42,6 +42,7 @@ def test_verdict_matches_brute_force_after_every_event(kind: str, spec: type[Spe
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("kind", MONITORS)
 def test_every_short_history_of_two_clients_and_a_register(kind: str) -> None:
     """One operation each, or two of the first client: all results, all interleavings, all crashes."""

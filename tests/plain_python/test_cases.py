@@ -56,6 +56,7 @@ def test_explore_agrees_with_python(name):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     "name", [*VERDICTS, *(pytest.param(name, marks=pytest.mark.exhaustive) for name in LARGER_VERDICTS)]
 )

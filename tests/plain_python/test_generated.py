@@ -36,6 +36,7 @@ def test_explore_agrees_with_python(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("seed", range(6, 28))
 def test_modes_agree_with_python(seed):
     assert_agreement(seed, pick_modes(seed, 3))

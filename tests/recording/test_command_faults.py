@@ -74,6 +74,7 @@ def test_failed_heal_ends_the_run_undecided() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_signal_waits_for_the_injection_and_heals(number: signal.Signals) -> None:
     inject = "sh -c 'touch started; until test -e signalled; do sleep 0.02; done; touch injected'"

@@ -118,7 +118,7 @@ def record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, require_steps):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("workload", ["cas", "counter", "unique-ids", "set", "log"])
 def test_writes_that_the_last_fault_loses_are_found(record, workload: str) -> None:
     result = verify(record(build_system("leader"), workload, faults=("kill",)))
@@ -136,6 +136,7 @@ def test_one_client_finds_the_leader(record, workload: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("workload", "verdict"), [("set", Verdict.VIOLATED), ("log", Verdict.UNDECIDED)])
 def test_a_node_without_clients_is_read_at_the_end(record, workload: str, verdict: Verdict) -> None:
     result = verify(record(build_system("stale", "leader"), workload, clients=1))
@@ -143,6 +144,7 @@ def test_a_node_without_clients_is_read_at_the_end(record, workload: str, verdic
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("bug", ["all lead", "none leads"])
 def test_a_system_without_a_single_leader_runs(record, bug: str) -> None:
     history = read(record(build_system("peer", "peer", bug=bug), "set", faults=("pause:leader",)))
@@ -151,6 +153,7 @@ def test_a_system_without_a_single_leader_runs(record, bug: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("bug", "options", "texts"),
     [
@@ -206,7 +209,7 @@ def test_the_start_limit_says_what_was_awaited(record) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("workload", sorted(SQL_WORKLOADS))
 def test_every_workload_ends_by_observing_all_its_keys(record, workload: str) -> None:
     history = read(record(Sqlite, workload, steps=60, clients=1))

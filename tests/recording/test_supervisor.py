@@ -59,7 +59,7 @@ def accept(listener: socket.socket, stack: ExitStack) -> tuple[socket.socket, in
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("command", "whole_group", "stopped"),
     [

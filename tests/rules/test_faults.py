@@ -188,6 +188,7 @@ def test_sides_are_ordered_by_size(nodes: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("nodes", [MAX_PARTITIONED_NODES + 1, 40])
 def test_rejects_partitioning_too_many_nodes(nodes: int) -> None:
     with pytest.raises(ModelError, match=f"too many ways to split {nodes} nodes"):

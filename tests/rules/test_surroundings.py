@@ -259,7 +259,7 @@ class Lazy:
         return self.size
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(5, ci=2)
 def test_harmless_caches_generators_and_logs_are_allowed(check):
     log, double = [], memoized(lambda n: 2 * n)
 

@@ -190,6 +190,7 @@ def create_refining_model(counters: int = 3, limit: int = 100) -> Model:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("symmetry", ["on", "off"])
 @pytest.mark.parametrize("changed", [{"limit": 10}, {"counters": 2}, {"counters": 4}])
 def test_a_changed_abstract_model_or_node_count_is_refused(

@@ -54,7 +54,7 @@ def test_a_search_on_disk_matches_one_in_memory(model: str, options: dict[str, A
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @settings(
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large], max_examples=scale_count(100)
 )

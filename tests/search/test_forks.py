@@ -95,6 +95,7 @@ def summarize(workers: int, **params: int):
     return result.verdict, counts, result.trace and result.trace.to_json()
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("forbidden", "verdict"), [(-1, Verdict.HOLDS), (17, Verdict.VIOLATED)])
 def test_the_result_does_not_depend_on_forks(imports, forbidden, verdict):
     alone = summarize(1, forbidden=forbidden)

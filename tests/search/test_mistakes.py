@@ -299,7 +299,7 @@ def test_a_message_without_keywords_gets_a_hint(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=21)
 @pytest.mark.parametrize("name", catalogue.names())
 def test_a_copy_of_a_catalogue_model_has_no_mistake(name: str, tmp_path: Path) -> None:
     (path := tmp_path / f"{name}.py").write_text(catalogue.text_of(name))

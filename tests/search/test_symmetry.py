@@ -247,7 +247,7 @@ def test_required_symmetry_raises_with_the_reason() -> None:
     assert refining.symmetry.visited == 80
 
 
-@pytest.mark.sampled(11)
+@pytest.mark.sampled(11, ci=3)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 @pytest.mark.parametrize("fault", ["crash", "partition", "lose"])
 def test_faults_and_networks_are_symmetric(network: str, fault: str) -> None:

@@ -368,7 +368,7 @@ class Stream(Model):
         return m.number - self.b.got if m.number >= self.b.got else None
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(4, ci=2)
 @pytest.mark.parametrize("network", ["set", "bag", "fifo", "persistent"])
 def test_messages_and_faults_distinguish_states_as_in_the_oracle(network: str) -> None:
     losses = {"losses": None} if network == "persistent" else {}

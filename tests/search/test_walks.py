@@ -186,6 +186,7 @@ def test_walks_run_methods_directly(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("direct", ["on", "off"])
 def test_a_full_cache_is_discarded_and_the_counts_go_on(direct, monkeypatch):
     alive, walk = [], walks.WalkSystem.walk

@@ -101,7 +101,7 @@ OUTCOMES = {
 }
 
 
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=9)
 @pytest.mark.parametrize("case", OUTCOMES)
 def test_the_possible_outcomes(case):
     script, outcomes = OUTCOMES[case]
@@ -139,7 +139,7 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
 """
 
 
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=15)
 @pytest.mark.parametrize(("isolate", "revision"), [(True, 2), (False, 2), (True, 1)])
 @pytest.mark.parametrize(
     ("code", "survivor"),
@@ -211,6 +211,7 @@ os.fsync(file)
 """
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("code", "is_at_risk"),
     [

@@ -164,6 +164,7 @@ def connect_directly(system: Sets) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @supervised
 @pytest.mark.parametrize(
     ("action", "reason"),

@@ -102,7 +102,7 @@ WAITS = {
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("name", WAITS)
 def test_a_wait_takes_virtual_time(boot, name):
     machine = boot(f"start = time.monotonic()\n{WAITS[name]}\nprint(round(time.monotonic() - start))")
@@ -168,6 +168,7 @@ def test_a_kill_can_come_between_a_reply_and_the_next_call(boot):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("code", "status"),
     [

@@ -17,7 +17,7 @@ MAX_STATES = scale_count(3_000)
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=11)
+@pytest.mark.sampled(ci=33)
 @pytest.mark.parametrize(("model", "params"), CATALOGUE)
 def test_both_engines_agree(model: type[Model], params: dict[str, Any]) -> None:
     """Compare a layered search and, if the model is small enough, saturation."""

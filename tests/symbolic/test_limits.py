@@ -63,6 +63,7 @@ def check_partial(result: Result, stop: str) -> None:
         assert result.levels[: deep + 1] == explicit.levels
 
 
+@pytest.mark.sampled(ci=2)
 @EACH_STRATEGY
 @pytest.mark.parametrize("time", [0.01, pytest.param(1.5, marks=pytest.mark.slow)])
 def test_stops_at_the_time_limit(layers: bool, time: float) -> None:
@@ -122,6 +123,7 @@ def test_the_time_limit_applies_while_footprints_are_compiled(layers, monkeypatc
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("seconds", [None, 3600.0])
 def test_the_warm_up_shares_one_deadline(seconds: float | None, monkeypatch: pytest.MonkeyPatch) -> None:
     timeouts: list[float | None] = []

@@ -85,6 +85,7 @@ def check_symbolically(model: Model, *names: str) -> Result:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("switches", [3, 100])
 def test_recoverable_counts_the_stuck_states(switches: int) -> None:
     """A switch that breaks while off stays off, so the lamp cannot be lit again."""

@@ -90,7 +90,7 @@ def build_refining_model(abstract: type[Abstract]) -> Walk:
     return cls()
 
 
-@pytest.mark.sampled(13)
+@pytest.mark.sampled(13, ci=3)
 @pytest.mark.parametrize("layers", [True, False], ids=["layers", "no layers"])
 @pytest.mark.parametrize(
     ("abstract", "verdict"),

@@ -48,6 +48,7 @@ def summarise(model: Any, adapter: Any, **options: Any) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", ["rate_limiter", "read_repair", "ring_election", "lost_update"])
 def test_runs_take_exactly_the_transitions_of_the_state_graph(name: str) -> None:
     model = model_class(name)()

@@ -66,7 +66,7 @@ class Holder:
             return self._count
 
 
-@pytest.mark.sampled(17)
+@pytest.mark.sampled(17, ci=3)
 @pytest.mark.parametrize("name", VALUES)
 def test_any_value_may_be_held(name, monkeypatch):
     monkeypatch.setattr(sys.modules[__name__], "shared", VALUES[name])

@@ -27,13 +27,14 @@ ANOMALIES = [(datatype, anomaly) for datatype in DATATYPES for anomaly in anomal
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("datatype", DATATYPES)
 @given(st.data())
 def test_valid_histories_hold(datatype: str, data: st.DataObject) -> None:
     verify(data.draw(histories(datatype, keys=2))).check()
 
 
-@pytest.mark.sampled(39, ci=2)
+@pytest.mark.sampled(39, ci=4)
 @pytest.mark.parametrize("level", LEVELS)
 @given(st.data())
 def test_transactions_satisfy_the_requested_level(level: str, data: st.DataObject) -> None:
@@ -71,7 +72,7 @@ def test_some_histories_satisfy_only_the_requested_level() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=17)
+@pytest.mark.sampled(ci=34)
 @pytest.mark.parametrize(("datatype", "anomaly"), ANOMALIES)
 @given(st.data())
 def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.DataObject) -> None:
@@ -84,8 +85,7 @@ def test_an_anomaly_is_found_and_named(datatype: str, anomaly: str, data: st.Dat
         assert anomaly in {name.replace(" ", "-") for name in names}, str(outcome)
 
 
-@pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("datatype", "anomaly", "minimum"),
     [("register", "stale-read", 2), ("queue", "duplicate", 3), ("list-append", "write-skew", 3)],
@@ -107,7 +107,7 @@ def test_a_failing_test_shows_the_history() -> None:
     assert "history=<3 operations of history (built)>" in notes
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_operations_can_overlap_fail_and_be_indeterminate() -> None:
     for outcome in ("fail", "info"):
         single = find(histories(), lambda history, wanted=outcome: history.operation(0).outcome == wanted)

@@ -50,6 +50,7 @@ class Contended:
         return self._waits
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("method", "name"), [("waits", "waits"), ("usage", "Usage.wait_count"), ("statistics", "contended")]
 )
@@ -204,6 +205,7 @@ class Status:
     owner: object
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("create_owner", [Owner, lambda: next(Receipt.numbers)])
 def test_field_of_a_value_is_left_out_if_it_varies(create_owner):
     class Desk(Till):

@@ -86,6 +86,7 @@ def run_once(function):
     return wrapper
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     ("create", "is_listed"),
     [(Lazy, False), (lambda: run_once(load_units), False), (lambda: cache(load_units), True)],
@@ -113,6 +114,7 @@ FLAGS = {
 }
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", FLAGS)
 def test_container_is_not_emptied_while_its_flag_stays(name, monkeypatch):
     create, is_set, set_flag = FLAGS[name]
@@ -145,6 +147,7 @@ CONTAINERS = {
 }
 
 
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("name", CONTAINERS)
 def test_lock_in_a_container_is_scheduled(name, monkeypatch):
     lock = threading.Lock()

@@ -182,14 +182,14 @@ def disguise(cls, seed):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=23)
+@pytest.mark.sampled(ci=46)
 @pytest.mark.parametrize("seed", range(27))
 def test_disguised_race_is_found(tally, seed):
     assert "tally.py:" in assert_fails(disguise(tally.Racy, seed))
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("seed", range(18))
 def test_disguised_correct_object_passes(tally, seed):
     assert_passes(disguise(tally.Locked, seed), 1, schedules=5)

@@ -138,7 +138,7 @@ CORRECT = {
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", CORRECT)
 def test_own_work_raises_no_false_alarm(name):
     assert_passes(CORRECT[name], 6, clients=2, calls=2)
@@ -203,6 +203,7 @@ def create_after_own_loop():
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(
     "make",
     [

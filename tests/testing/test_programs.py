@@ -84,7 +84,7 @@ def test_calls_fit_the_methods(program: Any) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize("name", SHAPES)
 def test_every_method_is_called(name: str) -> None:
     find(

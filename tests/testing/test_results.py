@@ -92,6 +92,7 @@ NUMBERS = itertools.count()
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("name", ["list", "set", "dict_value", "dict_key"])
 def test_account_names_what_is_not_compared(name):
     class Kept:

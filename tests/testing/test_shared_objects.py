@@ -51,7 +51,7 @@ def test_bug_is_found(cls: type[Any]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=5)
+@pytest.mark.sampled(ci=10)
 @pytest.mark.parametrize("cls", [fixed for _, fixed in BUGGY_AND_FIXED])
 def test_fixed_objects_raise_no_false_alarm(cls: type[Any]) -> None:
     linearizable(lambda: cls(), settings=SOME_EXAMPLES, cancel=issubclass(cls, Desk))()
@@ -314,7 +314,7 @@ class NeedsSequence:
         return len(items)
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(5, ci=2)
 @pytest.mark.parametrize(
     ("make", "options", "text"),
     [

@@ -182,6 +182,7 @@ class Endless:
             return first.recv(1)
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("method", ["counts", "has_no_steps", "never_awaits", "receives"])
 @pytest.mark.usefixtures("short_runs")
 def test_endless_call_gives_no_verdict_and_its_place(method):

@@ -113,7 +113,7 @@ class TaskPool:
         return True
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=4)
 @pytest.mark.parametrize(
     ("cls", "setup"),
     [

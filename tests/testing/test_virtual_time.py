@@ -122,6 +122,7 @@ class Spinner:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cls", [PollingLock, PatientPoller, Spinner])
 def test_polling_ends_without_a_false_alarm(cls):
     assert_passes(cls, 2, schedules=3, clients=2, calls=1)
@@ -172,6 +173,7 @@ class Rewrapper:
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize(("cls", "cancel"), [(Journal, False), (Poller, True), (Rewrapper, True)])
 def test_guarantees_of_asyncio_are_kept(cls, cancel):
     assert_passes(cls, cancel=cancel)

@@ -91,7 +91,7 @@ ASYNCIO_CLASSES = {
 }
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("cancel", [False, True])
 @pytest.mark.parametrize("name", ASYNCIO_CLASSES)
 def test_class_of_asyncio_passes(name, cancel):
@@ -102,7 +102,7 @@ def test_class_of_asyncio_passes(name, cancel):
     assert_passes(create, 10, first, cancel=cancel, seconds=1)
 
 
-@pytest.mark.sampled(ci=2)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_waiting_passes(name):
     create, options = CORRECT[name]
@@ -185,6 +185,7 @@ FAULTY = {
 }
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cls", FAULTY)
 def test_bug_around_a_wait_is_found(cls):
     assert "is not linearizable" in assert_fails(cls, **FAULTY[cls])
@@ -256,6 +257,7 @@ class TaskReporter:
         return True
 
 
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("cls", [ThreadReporter, TaskReporter])
 def test_own_work_that_dies_in_a_race_is_a_failure(cls):
     assert "of the object ended with RuntimeError" in assert_fails(cls)

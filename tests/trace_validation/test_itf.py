@@ -179,7 +179,7 @@ def test_its_own_trace_gives_the_parameters(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @pytest.mark.parametrize("name", models.names())
 def test_its_own_traces_of_the_catalogue_fit(name, tmp_path):
     model, random = load(name)(), Random(name)

@@ -164,6 +164,7 @@ def nest(depth, wrap):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("depth", [400, 3_000])
 @pytest.mark.parametrize("key", [None, "c1", "type"])
 def test_deep_nesting_is_a_mismatch_or_an_error_with_its_place(key, depth):

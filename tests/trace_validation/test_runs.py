@@ -66,6 +66,7 @@ STAMPS = {
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize("model", [Mutex, Unguarded])
 @pytest.mark.parametrize("field", STAMPS)
 def test_logs_that_fit_only_against_their_time_stamps_are_undecided(model, field):

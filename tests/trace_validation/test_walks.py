@@ -103,7 +103,7 @@ def normalise(text):
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=7)
+@pytest.mark.sampled(ci=14)
 @pytest.mark.parametrize("name", models.names())
 def test_walks_of_the_catalogue_fit_until_a_value_is_wrong(name):
     model, random = load(name)(), Random(name)

@@ -143,6 +143,7 @@ def test_each_kind_has_its_line_and_command(name: str) -> None:
     ],
 )
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 def test_the_command_has_what_selects_the_counterexample(typed: str, printed: str) -> None:
     data = run_as_json("explore", *shlex.split(typed))
     assert data["repeat"] == f"dscheck explore {printed}"

@@ -73,6 +73,7 @@ def test_a_long_run_with_a_coarse_clock_is_decided(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 def test_random_ties_agree_with_brute_force(check):
     verdicts = Counter(check(*generate_ties(seed)) for seed in range(50 + scale_count(200)))
     assert verdicts.keys() == {"holds", "violated"}

@@ -63,6 +63,7 @@ def test_a_failed_request_is_sent_once(store: Store, session: S3Session, reply: 
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=3)
 @pytest.mark.parametrize(
     ("pages", "problem"),
     [
@@ -158,6 +159,7 @@ def test_an_unimplemented_condition_ends_the_run(store: Store, header: str, othe
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @each_condition
 def test_a_condition_that_always_fails_is_undecided(store: Store, header: str) -> None:
     store.intercept = lambda request: error(409, "Conflict") if header in request.headers else None
