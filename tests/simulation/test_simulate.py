@@ -590,5 +590,5 @@ def test_a_mistyped_option_does_not_become_an_argument_of_the_program() -> None:
 
 
 def test_accepted_runs_that_tested_nothing_say_so_first() -> None:
-    result = run(Gossip, runs=1, seconds=0.001, allow_vacuous=True)
+    result = run(Refuses, runs=1, allow_vacuous=True)
     assert result.sentence().startswith("no violation in 1 run, but nothing was tested")
