@@ -24,6 +24,7 @@ from dscheck import (
     require,
     var,
 )
+from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
 both_kinds_of_runs = pytest.mark.parametrize("direct", ["off", "on"])
 
@@ -180,6 +181,17 @@ def test_the_types_of_variables_have_the_built_in_names(direct):
 
     result = explore(Typed(), direct=direct)
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+
+
+@both_kinds_of_runs
+def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct):
+    class Typed(TwoPhaseCommit):
+        @always
+        def has_types(self) -> bool:
+            return all(type(tm.prepared).__name__ == "set" for tm in self.all(TM))
+
+    result = explore(Typed(nodes=2), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, explore(TwoPhaseCommit(nodes=2)).states)
 
 
 @both_kinds_of_runs

@@ -151,8 +151,9 @@ def test_clients_continue_until_each_function_has_succeeded(tmp_path: Path, monk
             with suppress(NoEffect), client.call("write", 0, key=-1):
                 if not client.progress.attempts.is_recovering:
                     raise NoEffect("a conflict")
-            with client.call("read", key=-2):
-                pass
+                client.memory["has written"] = True
+            with client.call("read", key=-1) as call:
+                call.result = 0 if client.memory.get("has written") else None
 
     monkeypatch.setattr("dscheck.harness.recovery._OPTIONAL_WAIT", TIMEOUT_SECONDS * 10**9)
     history = Run(database=Sqlite, workload=Late(2), seconds=0, clients=1).record(tmp_path / "run")

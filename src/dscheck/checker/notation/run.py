@@ -220,6 +220,10 @@ class Run(ABC):
         """Return whether the run must not change the variables of this model."""
         return False
 
+    def needs_proxies(self, layout: Layout) -> bool:
+        """Return whether the run gets proxies from this model, even if that has real objects."""
+        return False
+
     def check_assignment(self, target: Target) -> None:  # noqa: B027 - most runs accept any
         """Raise ModelError if the run must not bind another container or counter to this variable."""
 

@@ -246,7 +246,7 @@ class ObjectVariable(Variable, ABC):
     def _is_real(self, run: Run, owner: Any) -> bool:
         """Return whether a run gets a built-in container from it. If so, load the shared ones first."""
         is_real = owner.layout.precision.has_real_objects or run.bindings.merge is not None
-        if is_real and not self.holds_counters:
+        if is_real and not (self.holds_counters or run.needs_proxies(owner.layout)):
             real_objects.load_links(run, owner.layout)
             return True
         return False

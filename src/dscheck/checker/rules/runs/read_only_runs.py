@@ -95,6 +95,10 @@ class RefinementRun(Run):
     def is_read_only(self, layout: Layout) -> bool:
         return id(layout.model) not in self._owners
 
+    def needs_proxies(self, layout: Layout) -> bool:
+        """Only with proxies can the parts of a mapping assign different members of one set."""
+        return not self.is_read_only(layout)
+
     def check_assignment(self, target: Target) -> None:
         self._side(target).check_assignment(target)
 
