@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from random import Random
 from typing import Any
@@ -293,3 +294,13 @@ def test_the_order_of_a_damaged_log_agrees_with_brute_force(level: str) -> None:
             assert result.verdict is not (VIOLATED if is_in_order else HOLDS), history
             verdicts.append(result.verdict)
     assert verdicts.count(UNDECIDED) < verdicts.count(VIOLATED) < verdicts.count(HOLDS)
+
+
+@pytest.mark.parametrize(("copies", "verdict"), [(1, VIOLATED), (2, HOLDS)])
+def test_final_polls_without_offsets_need_a_copy_for_each_send(copies, verdict, tmp_path) -> None:
+    sends = [{"process": "p", "f": "send", "argument": "a"}] * 2
+    polls = ({"process": "c", "f": "poll", "result": [[None, "a"]] * n, "final": True} for n in (copies, 0))
+    calls = (one | {"call": 2 * row, "return": 2 * row + 1} for row, one in enumerate([*sends, *polls]))
+    lines = ({"dscheck": 1, "hints": {"whole_final_polls": True}}, *calls)
+    (path := tmp_path / "log.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    assert verify(path, consistency=["at-least-once"]).verdict is verdict

@@ -19,9 +19,9 @@ def put(expected, version):
     }
 
 
-def check(calls, **options):
+def check(calls, model="versioned-kv", **options):
     timed = [one | {"call": 2 * row, "return": 2 * row + 1} for row, one in enumerate(calls)]
-    return verify(timed, model="versioned-kv", **options)
+    return verify(timed, model=model, **options)
 
 
 @pytest.mark.parametrize("level", ["linearizable", "sequentially-consistent"])
@@ -39,3 +39,9 @@ def test_it_creates_a_key_only_once():
 def test_it_is_an_ordinary_version_if_an_entry_has_it():
     assert check([put(0, None), put(None, 0), put(0, 1)]).verdict is Verdict.HOLDS
     assert check([put(0, 0), put(None, None)]).verdict is Verdict.VIOLATED
+
+
+def test_a_pass_that_needs_it_to_be_an_ordinary_version_is_in_doubt():
+    calls = [put(0, None), put(None, 1), put(1, 2)]
+    assert "the expected version 0" in check(calls).sentence()
+    assert check(calls, model="versioned-kv:versions=reusable").verdict is Verdict.HOLDS

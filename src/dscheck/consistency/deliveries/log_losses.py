@@ -191,4 +191,7 @@ def _collect_lacking(log: IndexedLog, polls: list[LogRecord]) -> set[LogRecord]:
             # Which send has no copy is unknown. The last to complete is the least likely to be reported.
             sends = sorted(message.list_sends_without_offset(), key=lambda send: history.returned[send.row])
             lacking.update(sends[len(message.list_unclaimed_copies()) :])
+        else:  # each poll may have shown another record
+            sends = sorted(message.sends, key=lambda send: history.returned[send.row])
+            lacking.update(sends[len(message.polls) :])
     return lacking

@@ -5,11 +5,12 @@ from __future__ import annotations
 from dscheck.common.report.junit import render_suite
 from dscheck.common.report.tree import Check
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.level_result import NOT_FALSIFIABLE, format_untested
 from dscheck.consistency.verification import Verification
 
 
 def render_junit(result: Verification) -> str:
-    """Return the file's text. An undecided level is an error, never a success."""
+    """Return the file's text. A level that is undecided or not tested is an error, never a success."""
     names = result.requested_levels or ("verify",)  # a limit can end the run before a level is chosen
     facts = result.account.facts(result.verdict)
     checks = (Check(name, _find_problem(result, name), facts) for name in names)
@@ -22,7 +23,12 @@ def _find_problem(result: Verification, level: str) -> tuple[str, str] | None:
     if entry is None:
         return "error", result.sentence()
     if entry.verdict is Verdict.HOLDS:
-        return None
+        is_untested = entry.vacuous and not result.account.allow_vacuous
+        return (
+            ("error", format_untested(level, entry.untested_reason or NOT_FALSIFIABLE))
+            if is_untested
+            else None
+        )
     if entry.verdict is Verdict.VIOLATED:
         return "failure", entry.anomalies[0].witness.sentence if entry.anomalies else result.sentence()
     return "error", f"{level} is {entry.verdict}: covered {entry.covered}"

@@ -30,6 +30,7 @@ from dscheck.consistency.groups import number_groups
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation
 from dscheck.consistency.level_result import LevelResult
 from dscheck.consistency.readings import AlternativeReading
+from dscheck.consistency.versioned_kv.version_zero import read_zero_as_absent
 from dscheck.histories.history import FAIL, OK, History
 from dscheck.histories.values import NIL
 from dscheck.specifications.versioned_kv import VersionedKeyValue
@@ -54,6 +55,13 @@ def iter_version_readings(
         reason = "no linearization was found that explains them"
         doubt = Omission("revisions and conditions", len(source), reason, remedy, may_hide_violation=True)
         yield AlternativeReading(reason, remedy, _with_revisions, (doubt,))
+    store = decisions.specification
+    is_rule_guessed = isinstance(store, VersionedKeyValue) and store.versions == VersionedKeyValue().versions
+    if is_rule_guessed and read_zero_as_absent(interpretation.history) is not None:
+        reason = "no linearization was found in which it means that the key is absent"
+        remedy = f"if it does, record if_absent; if entries begin at 0, use {_format_rule('reusable')}"
+        doubt = Omission("the expected version 0", 1, reason, remedy, may_hide_violation=True)
+        yield AlternativeReading(reason, remedy, _with_zero_as_absent, (doubt,))
     guesses = (guess for result in results for guess in result.account.guesses)
     if not any((guess.name, guess.value) == ("versions", "reusable") for guess in guesses):
         return
@@ -83,6 +91,10 @@ def _with_revisions(interpretation: Interpretation) -> list[Interpretation]:
     assert interpretation.source.versioned is not None
     whole = replace(interpretation.source.versioned(), account=Account())
     return [Decisions(account=Account(allow_vacuous=True)).apply_to(whole)]
+
+
+def _with_zero_as_absent(interpretation: Interpretation) -> list[Interpretation]:
+    return [interpretation.change(lambda history: read_zero_as_absent(history) or history)]
 
 
 def _with_versions(rule: str, interpretation: Interpretation) -> list[Interpretation]:
