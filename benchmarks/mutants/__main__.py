@@ -1,6 +1,6 @@
 """`python -m benchmarks.mutants [--seed N] [--count N] [--files PATTERN...]`, on Linux.
 
-It needs `pip install mutmut==3.10.0`, and one core for about 25 minutes. The checkout is not changed.
+It needs `pip install mutmut==3.10.0`, and about 15 CPU minutes. The checkout is not changed.
 """
 
 from __future__ import annotations
