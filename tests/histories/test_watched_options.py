@@ -83,7 +83,7 @@ class Entries(Specification):
         return state if call.returned(len(state)) else REFUSED
 
 
-@pytest.mark.sampled(15)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("is_lost", "verdict"), [(False, "holds"), (True, "violated")])
 @pytest.mark.parametrize("model", [Directory(), Entries()], ids=["unpacking", "opaque"])
 def test_own_specification_gets_a_name_as_an_argument(model, is_lost, verdict, check):

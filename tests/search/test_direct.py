@@ -141,7 +141,6 @@ def test_all_backends_make_the_same_choices(tmp_path: Path) -> None:
     assert search_json(CheckedPool(), cluster=Cluster(3))["covered"] == expected["covered"]
 
 
-@pytest.mark.slow
 def test_no_kind_of_method_falls_back_to_tracked_runs() -> None:
     profile = explore(CheckedPool(), direct="on").profile
     assert [cost.name for cost in profile if cost.tracked_runs * 10 > cost.direct_runs > 0] == []
