@@ -341,3 +341,13 @@ def test_a_check_that_does_not_apply_is_a_doubt(tmp_path: Path) -> None:
     assert (
         "it needs the initial values" in verify(path, consistency=["coherent"], initial="unknown").sentence()
     )
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"), [([], "lost"), (["NX"], "lost"), (["XX"], "kept"), (["xx"], "kept")]
+)
+def test_a_zadd_with_xx_adds_no_member_that_could_be_lost(
+    options: list[str], expected: str, tmp_path: Path
+) -> None:
+    story = [call("zadd", ["a", 0, *options]), KILL, final(None, "zscore", "a")]
+    assert summarize(check(write_story(tmp_path, "sorted-set", story), "coherent")) == expected

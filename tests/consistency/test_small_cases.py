@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
+from operator import attrgetter
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from consistency.builders import build_sequential
-from dscheck import Verdict, verify
-from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize
+from dscheck import DscheckError, Verdict, verify
+from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize, find_violated_levels
+from dscheck.consistency.findings import VALID_RESULTS, report_finding
+from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.extras import build_call
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
+from dscheck.consistency.isolation.registers.cycles import Link, classify_cycle
+from dscheck.consistency.linearizability import witness
+from dscheck.histories.history import Finding
 from dscheck.specifications.register import Register
 from dscheck.specifications.specification import Call
 
@@ -138,3 +147,119 @@ def test_a_specification_gets_the_process_of_a_call_only_if_it_declares_so(knows
 def test_versions_may_be_guessed_reusable_although_no_write_succeeded():
     history = build((0, "put", {"value": 1, "if_version": 7}, {"succeeded": False}), (0, "get", None, None))
     assert verify(history, model="versioned-kv", allow_vacuous=True).verdict is Verdict.HOLDS
+
+
+def build_concurrent(*transactions: list) -> list[dict]:
+    return [{"process": at, "txn": txn, "call": at, "return": 9} for at, txn in enumerate(transactions)]
+
+
+@pytest.mark.parametrize(
+    ("transactions", "name", "rows"),
+    [
+        ([[["w", "x", 1], ["w", "x", 2]], [["r", "x", 1]]], "G1b", (0, 1)),
+        ([[["w", "x", 1]], [["w", "x", 2], ["r", "x", 1]]], "internal", (1,)),
+    ],
+)
+def test_a_read_that_is_wrong_in_every_order_has_a_minimal_witness(transactions, name, rows):
+    anomaly = find_anomaly(build_concurrent(*transactions), "read-committed")
+    assert (anomaly.name, anomaly.key, anomaly.witness.operations) == (name, "x", rows)
+    assert anomaly.witness.minimal
+
+
+@pytest.mark.parametrize(
+    ("name", "levels"),
+    [
+        ("G0", {"read-uncommitted"}),
+        ("G1c-realtime", {"strong-read-committed"}),
+        ("G-nonadjacent", {"snapshot-isolation", "repeatable-read"}),
+        ("G-single-predicate", {"parallel-snapshot", "snapshot-isolation"}),
+        ("G2-item", {"repeatable-read"}),
+        ("G2", {"serializable"}),
+        ("G2-realtime", {"strict-serializable"}),
+    ],
+)
+def test_the_name_of_an_anomaly_gives_the_levels_that_it_violates(name, levels):
+    assert find_violated_levels(name, "") == levels
+
+
+@pytest.mark.parametrize("level", ["sequentially-consistent", "coherent"])
+@pytest.mark.parametrize(("read", "implied_by"), [(2, "linearizable"), (1, None)])
+def test_a_level_is_implied_by_linearizability_only_if_that_holds(level, read, implied_by):
+    history = build((0, "write", 1, None), (0, "write", 2, None), (1, "read", None, read))
+    result = verify(history, consistency=[level]).level_result(level)
+    assert (result.verdict, result.implied_by or None) == (Verdict.HOLDS, implied_by)
+
+
+def test_a_causal_anomaly_has_the_key_of_the_stale_read():
+    history = build(
+        (0, "write", 1, None), (0, "write", 2, None), (1, "read", None, 2), (1, "read", None, None)
+    )
+    history[1]["key"] = history[2]["key"] = "y"
+    anomaly = find_anomaly(history, "causal-consistency")
+    assert (anomaly.key, anomaly.witness.operations) == ("x", (0, 1, 2, 3))
+
+
+@pytest.mark.parametrize(("kept", "count"), [([1, 2], 1), ([1], 2)])
+def test_each_final_read_that_lacks_an_element_is_counted(kept, count):
+    history = build((0, "add", 1, None), (0, "add", 2, None), (1, "read", None, kept), (2, "read", None, [1]))
+    for read in history[2:]:
+        read["final"] = True
+    anomaly = find_anomaly(history, "convergent")
+    assert (anomaly.key, anomaly.count) == ("x", count)
+
+
+@pytest.mark.parametrize("is_minimal", [True, False])
+def test_a_witness_says_if_its_minimisation_was_cut_short(is_minimal, monkeypatch):
+    monkeypatch.setattr(witness, "minimize", lambda is_violation, rows: (rows, is_minimal))
+    history = build((0, "push", 1, None), (0, "push", 1, None), (0, "push", 2, None), (1, "pop", None, 1))
+    found = find_anomaly(history, "linearizable", model="stack").witness
+    assert found.minimal is is_minimal
+    assert any("may not be minimal" in detail for detail in found.details) is not is_minimal
+
+
+@pytest.mark.parametrize(("increments", "shown"), [(3, (0, 1, 2, 3)), (20, (20,))])
+def test_an_impossible_result_is_shown_with_its_updates_if_they_are_few(increments, shown):
+    history = build_sequential(*[("a", "add", 1, None)] * increments, ("b", "read", None, 99))
+    [anomaly] = report_finding(history, "counter", Finding(VALID_RESULTS, "too high")).anomalies
+    assert (anomaly.witness.operations, anomaly.witness.impossible) == (shown, (increments,))
+
+
+def test_the_json_of_an_operation_names_its_file_only_if_there_are_several(tmp_path):
+    lines = [f"{json.dumps(call)}\n" for call in build((0, "write", 1, None), (1, "read", None, None))]
+    paths = [tmp_path / f"{name}.jsonl" for name in ("both", "writer", "reader")]
+    for path, text in zip(paths, ["".join(lines), *lines], strict=True):
+        path.write_text(text)
+
+    def locate(source):
+        operations = verify(source, consistency=["linearizable"]).to_json()["operations"].values()
+        return [(Path(each["file"]).stem if "file" in each else None, each["line"]) for each in operations]
+
+    assert locate(paths[0]) == [(None, 1), (None, 2)]
+    assert locate(paths[1:]) == [("writer", 1), ("reader", 1)]
+
+
+def test_a_specification_is_built_from_a_python_file_or_refused_by_its_name(tmp_path):
+    (tmp_path / "own.py").write_text(
+        "from dscheck.specifications.register import Register\nclass Own(Register): ..."
+    )
+    history = build_sequential(("a", "read", None, 1))
+    assert type(build_specification(history, f"{tmp_path}/own.py:Own")).__name__ == "Own"
+    with pytest.raises(DscheckError, match="abacus"):
+        build_specification(history, "abacus")
+
+
+@pytest.mark.parametrize(
+    ("kinds", "name"),
+    [
+        ("ww ww", "G0"),
+        ("ww wr", "G1c"),
+        ("wr real-time", "G1c-realtime"),
+        ("wr rw", "G-single"),
+        ("wr rw wr rw", "G-nonadjacent"),
+        ("rw wr rw", "G2-item"),
+    ],
+)
+def test_a_cycle_of_register_transactions_is_named_by_its_edges(kinds, name):
+    kinds = kinds.split()
+    cycle = [Link(at, (at + 1) % len(kinds), kind, at, -1) for at, kind in enumerate(kinds)]
+    assert classify_cycle(SimpleNamespace(classify=attrgetter("kind")), cycle)[0] == name

@@ -125,6 +125,16 @@ def test_write_cycles_violate_only_the_requested_isolation_levels() -> None:
     assert seen == {"G0", "G1c"}
 
 
+def test_transactions_that_poll_each_others_sends_violate_read_committed() -> None:
+    builder = Builder()
+    rows = [builder.invoke(key, "txn", (("send", key, "a"), ("poll",))) for key in (0, 1)]
+    for key, row in enumerate(rows):
+        builder.respond(row, (("send", key, (0, "a")), ("poll", {1 - key: ((0, "a"),)})))
+    history = builder.build()
+    assert list_anomaly_names(history, "read-committed") == {"G1c"}
+    assert list_anomaly_names(history, "read-uncommitted") == set()
+
+
 def test_finds_a_chain_of_polls_against_real_time() -> None:
     builder = Builder()
     middle = builder.invoke(0, "txn", (("send", 1, "b"), ("poll",)))

@@ -71,6 +71,7 @@ def test_what_a_date_leaves_open_is_guessed_and_reported(texts, days, guesses):
         (["2024/3/5 1:00"], "lost its precision"),
         (["2024/3/5 1:00:00 CST", "2024/3/5 1:00:00 UTC"], "ambiguous or unknown"),
         (["2024/10/27 2:30:00 Europe/Berlin"], "no unique offset"),
+        (["2024/10/27 2:30:00 Europe/Atlantis"], "time zone Europe/Atlantis"),
     ],
 )
 def test_times_whose_order_is_unclear_are_refused(texts, problem):

@@ -156,3 +156,29 @@ def test_unchecked_method_is_named(target, method, arguments):
         getattr(recorder.watch(target), method)(*arguments)
     with pytest.raises(DscheckError, match=f"has calls of {method}.*your own Specification"):
         verify(recorder.history)
+
+
+@pytest.mark.parametrize(("miscount", "verdict"), [(0, Verdict.HOLDS), (1, Verdict.VIOLATED)])
+def test_a_call_without_a_key_may_count_the_calls_on_all_keys(miscount, verdict):
+    class Registry(list):
+        def put(self, name, number):
+            self.append((name, number))
+
+        def size(self):
+            return len(self) + miscount
+
+    class Names(Specification):
+        name, functions = "names", ("put", "size")
+
+        def initial(self):
+            return 0
+
+        def step(self, state, call):
+            if call.function == "size":
+                return state if call.returned(state) else REFUSED
+            return state + 1
+
+    recorder = Recorder()
+    names = recorder.watch(Registry())
+    names.put("a", 1), names.put("b", 2), names.size()
+    assert verify(recorder.history, model=Names()).verdict is verdict

@@ -187,3 +187,21 @@ def test_a_wrong_decimal_total_is_found_if_all_reads_agree() -> None:
 def test_initial_balances_may_be_floats(second: float, verdict: Verdict) -> None:
     history = build_bank({"a": 1, "b": 2}, initial={"a": 1.5, "b": second})
     assert verify(history, consistency=["constant-total"]).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    "level", ["serializable", "repeatable-read", "snapshot-isolation", "parallel-snapshot"]
+)
+def test_a_wrong_total_violates_each_level_that_forbids_read_skew(level: str) -> None:
+    result = verify(build_bank((10, 10), (5, 10), moved=5), consistency=[level]).level_result(level)
+    assert (result.verdict, [anomaly.name for anomaly in result.anomalies]) == (
+        Verdict.VIOLATED,
+        ["wrong total"],
+    )
+
+
+def test_one_read_is_the_witness_of_a_negative_balance() -> None:
+    result = verify(build_bank((10, 10), (-5, 25), (-5, 25), moved=15), consistency=["non-negative-balances"])
+    [anomaly] = result.level_result("non-negative-balances").anomalies
+    assert (anomaly.name, anomaly.key, anomaly.count) == ("negative balance", 0, 2)
+    assert (anomaly.witness.operations, anomaly.witness.minimal) == ((2,), True)

@@ -12,9 +12,11 @@ from hypothesis import strategies as st
 from brute.timestamps import find_violated_rules
 from corpus import CORPUS, needs_corpus
 from dscheck.common.errors import DscheckError
+from dscheck.common.limits import Limits
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.isolation import timestamps
-from dscheck.consistency.isolation.check import check
+from dscheck.consistency.isolation.check import check, check_unordered
+from dscheck.consistency.isolation.registers.facts import extract_facts
 from dscheck.consistency.verify import verify
 from dscheck.histories.building import Builder
 from dscheck.histories.history import INFO, History
@@ -173,3 +175,15 @@ def test_the_error_names_the_unsupported_steps() -> None:
     builder.respond(builder.invoke(0, "txn", micro=[("inc", "x", 1), ("delete", "y", None)]), stamps=(1, 2))
     with pytest.raises(DscheckError, match=r"also has delete, inc$"):
         timestamps.check_levels(builder.build())
+
+
+@pytest.mark.parametrize(("last", "is_vacuous"), [(("r", "x", 1), False), (("w", "x", 2), True)])
+def test_a_level_that_timestamps_prove_is_vacuous_without_a_read(
+    last: tuple[str, str, int], is_vacuous: bool
+) -> None:
+    builder = Builder()
+    for process, step in enumerate([("w", "x", 1), last]):
+        builder.respond(builder.invoke(process, "txn", micro=[step]), stamps=(2 * process, 2 * process + 1))
+    result = check_unordered(extract_facts(builder.build()), "serializable", Limits())
+    assert (result.verdict, result.implied_by) == (Verdict.HOLDS, "timestamped-serializable")
+    assert result.vacuous is is_vacuous

@@ -26,7 +26,8 @@ from dscheck.recording.systems.key_value.redis import Redis
 from dscheck.recording.systems.key_value.redis_keys import RedisKeys, describe_server
 from dscheck.recording.systems.key_value.zookeeper import ZooKeeper
 from dscheck.recording.systems.s3 import prefix as s3_prefix
-from dscheck.recording.systems.s3.connection import Connection
+from dscheck.recording.systems.s3.bucket import S3Session
+from dscheck.recording.systems.s3.connection import Connection, ReplyError
 from dscheck.recording.systems.system import NoEffect
 from recording.scripted import Outcome, Script, find_outcome
 
@@ -163,6 +164,14 @@ def test_redis_writes_go_to_the_first_primary(nodes, replies, ports, monkeypatch
     script = Script(monkeypatch, encode_resp(*replies))
     assert RedisKeys(f"redis://{nodes}", "run").connect_to_primary()
     assert (script.ports, script.is_finished) == (ports, True)
+
+
+@pytest.mark.parametrize(("replies", "suspects_tls"), [([], True), (["-LOADING"], False)])
+def test_tls_is_suspected_only_if_a_users_server_gives_no_known_refusal(replies, suspects_tls, monkeypatch):
+    Script(monkeypatch, encode_resp(*replies))
+    with pytest.raises(DscheckError) as raised:
+        RedisKeys("redis://127.0.0.1", "run").reserve()
+    assert ("TLS" in str(raised.value)) is suspects_tls
 
 
 def test_an_error_before_the_first_redis_command_is_a_failure(monkeypatch):
@@ -394,6 +403,16 @@ def test_a_nats_queue_is_empty_only_if_its_consumer_has_seen_the_newest_job(play
     ]
 
 
+def test_a_nats_client_answers_a_ping_while_it_waits_for_a_reply(play):
+    replies = encode_nats(5).replace(b"MSG", b"PING\r\nMSG")
+    assert play(Nats, "s.receive()", replies, (5, "ack"))[-1] == b"PONG\r\n"
+
+
+def test_a_nats_consumer_is_lost_only_after_a_request_for_that_consumer(play):
+    *_, request = play(Nats, "s.receive()", encode_nats("503", {"error": {"err_code": 10014}}), LOST)
+    assert b"HPUB $JS.API.CONSUMER.INFO.dscheck.workers " in request
+
+
 def test_a_nats_cas_expects_the_message_that_it_read(play):
     *_, read, write = play(Nats, "s.cas(1, 5, 2)", encode_nats(FIVE_AT_3, {"seq": 4}), True)
     assert b"HPUB $JS.API.STREAM.MSG.GET.dscheck " in read
@@ -482,7 +501,8 @@ def test_a_rabbitmq_error(failing, expected, is_up, create, monkeypatch):
     def respond(name, *arguments, **options):
         if name == failing:
             raise ConnectionRefusedError
-        if arguments == ("jobs",):
+        creates_queue = name == "queue_declare" and not options.get("passive")
+        if arguments == ("jobs",) and not creates_queue:
             raise system.module.exceptions.NotFound("no queue 'jobs' in vhost '/'")
         return connection
 
@@ -513,6 +533,30 @@ def test_an_s3_request_fails_only_if_it_was_not_sent():
         connection._client = Mock(**{"put_object.side_effect": error})
         with pytest.raises(expected):
             connection.request("put_object", Key="a")
+
+
+NO_BUCKET = ReplyError("no such bucket", 404, "NoSuchBucket")
+
+
+@pytest.mark.parametrize(
+    ("listing", "expected"),
+    [
+        (NO_BUCKET, LOST),
+        (ReplyError("busy", 503, "SlowDown"), UNKNOWN),
+        (OSError(), UNKNOWN),
+        (None, UNKNOWN),
+    ],
+)
+def test_an_s3_bucket_is_lost_only_if_a_listing_confirms_it(listing, expected, monkeypatch):
+    Script(monkeypatch, None)
+    session = S3Session(Mock(), Mock())
+    session.list_objects = Mock(side_effect=listing)
+
+    def write():
+        with session.transaction():
+            raise NO_BUCKET
+
+    assert find_outcome(session, write) is expected
 
 
 def test_the_removal_of_an_s3_prefix_is_retried_until_it_succeeds_or_the_time_is_over(monkeypatch):

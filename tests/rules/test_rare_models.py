@@ -2,26 +2,34 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+from operator import eq, ge
 from typing import Any
 
 import pytest
 
 from dscheck import (
+    Counter,
     Message,
     Model,
+    ModelError,
     Node,
     Verdict,
     action,
     always,
     before,
     bound,
+    counter,
+    each,
     every_step,
     explore,
     receive,
+    refines,
     require,
     var,
     view,
 )
+from dscheck.checker.rules.slot import Slot
 
 
 class Peer(Node):
@@ -110,3 +118,69 @@ class CheckedStep(Nested):
 @pytest.mark.parametrize("model", [CheckedState, CheckedStep])
 def test_a_property_that_depends_on_the_order_of_a_nested_dict_is_checked_in_both_orders(model):
     assert explore(model()).verdict is Verdict.VIOLATED
+
+
+class Tally(Model):
+    total: Counter = var(counter(0))
+
+    @action
+    def count(self):
+        require(self.total < 3)
+        self.total.add(1)
+
+
+class Alarm(Model):
+    rings: bool = var(False)
+
+    @action
+    def ring(self):
+        self.rings = True
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize(("compare", "verdict"), [(ge, Verdict.HOLDS), (eq, Verdict.VIOLATED)])
+def test_a_mapping_may_compare_a_counter(direct, compare, verdict):
+    class Mapped(Tally):
+        @refines(lambda self: Alarm())
+        def is_an_alarm(self, spec):
+            spec.rings = compare(self.total, 2)
+
+    assert explore(Mapped(), deadlock=False, direct=direct).verdict is verdict
+
+
+def test_a_run_reads_the_whole_value_if_a_slot_has_stopped_applying_its_views(monkeypatch):
+    def create_limited(slot, *arguments, create=Slot.__init__, **options):
+        create(slot, *arguments, **options)
+        slot.view_limit = 1
+
+    monkeypatch.setattr(Slot, "__init__", create_limited)
+    assert explore(Tally(), deadlock=False, direct="off").states == 4
+
+
+def test_a_step_property_that_changes_the_state_is_refused_by_its_name():
+    class Meddling(Alarm):
+        @every_step
+        def meddles(self):
+            self.rings = before(lambda: self.rings)
+            return True
+
+    with pytest.raises(ModelError, match=r"meddles \w+ .*must only read"):
+        explore(Meddling(), deadlock=False, direct="off")
+
+
+def test_a_deep_copy_of_a_table_uses_the_callers_memo():
+    class Renaming(Model):
+        owners: dict[range(2), Peer | None] = var(each(None))
+
+        def setup(self):
+            self.a, self.b = self.make(Peer, 2, "p")
+
+        @action
+        def claim(self):
+            self.owners[0] = self.a
+
+        @always
+        def is_renamed(self):
+            return deepcopy(self.owners, {id(self.a): self.b})[0] is not self.a
+
+    assert explore(Renaming(), deadlock=False, direct="off").verdict is Verdict.HOLDS

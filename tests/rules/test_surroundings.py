@@ -19,7 +19,7 @@ from types import MethodType, SimpleNamespace
 
 import pytest
 
-from dscheck import HiddenState, Message, Model, Node, action, always, explore, prove, require, var
+from dscheck import HiddenState, Message, Model, Node, action, always, explore, prove, refines, require, var
 
 
 class Server(Node):
@@ -314,3 +314,44 @@ def test_a_clock_in_a_callback_of_the_garbage_collector_is_not_the_models():
         assert explore(Collects()).states == 2
     finally:
         gc.callbacks.remove(timed)
+
+
+def test_a_closure_variable_may_count_calls_if_no_result_depends_on_it():
+    calls = 0
+
+    def count(m, s):
+        nonlocal calls
+        calls += 1
+
+    assert explore(model(step=count), deadlock=False).states == 9
+    calls = 0
+    with pytest.raises(HiddenState, match="calls"):
+        explore(model(step=count, wrong=lambda m, s: calls > 0), deadlock=False)
+
+
+def test_a_step_must_not_change_the_state_of_a_random_generator():
+    with pytest.raises(HiddenState, match=r"random number from .*thing"):
+        explore(model(lambda: random.Random(1), lambda m, s: m.thing.seed(2)), deadlock=False)
+
+
+def test_randomness_is_refused_in_an_abstract_model():
+    class Coin(Model):
+        side: int = var(0)
+
+        @action
+        def toss(self):
+            self.side = 1 + int(random.random())
+
+    class Turned(Model):
+        side: int = var(0)
+
+        @action
+        def turn(self):
+            self.side = 1
+
+        @refines(lambda self: Coin())
+        def is_a_coin(self, spec):
+            spec.side = self.side
+
+    with pytest.raises(HiddenState, match="random number"):
+        explore(Turned(), deadlock=False)

@@ -9,7 +9,7 @@ from typing import Any, NewType
 
 import pytest
 
-from dscheck import Model, Node, Verdict, action, always, explore, lemma, prove, require, var
+from dscheck import Model, Node, Verdict, action, always, counted, explore, lemma, prove, require, var
 from dscheck.checker.rules.filters import loops
 from dscheck.checker.search.checkpoint import Checkpoint
 
@@ -221,3 +221,47 @@ def test_asymmetric_filter_ends_the_reduction(monkeypatch: pytest.MonkeyPatch) -
 def test_proof_covers_the_members_that_a_filter_skips() -> None:
     assert prove(Ballots()).verdict is Verdict.HOLDS
     assert prove(type("WithoutLemma", (Ballots,), {"once": None})()).stop == "gap"
+
+
+class Digits(Model):
+    digits: set[range(3)] = var(set())
+
+    @action
+    def add(self, n: range(3)) -> None:
+        self.digits.add(n)
+
+
+def test_loops_at_the_same_offset_of_two_functions_keep_their_own_conditions() -> None:
+    class Alike(Digits):
+        @counted
+        def has_zero(self) -> bool:
+            return any(n == 0 for n in self.digits)
+
+        @counted
+        def has_more(self) -> bool:
+            return any(n > 0 for n in self.digits)
+
+    assert explore(Alike(), workers=1, direct="off").counts == {"has_zero": 4, "has_more": 6}
+
+
+def test_a_condition_may_read_an_item_that_the_loop_changes() -> None:
+    class Consecutive(Digits):
+        @counted
+        def starts_with_two_digits(self) -> bool:
+            wanted = [0]
+            for n in self.digits:
+                if n == wanted[0]:
+                    wanted[0] += 1
+            return wanted[0] >= 2
+
+    assert explore(Consecutive(), workers=1, direct="off").counts == {"starts_with_two_digits": 2}
+
+
+@pytest.mark.parametrize(("extra", "count"), [((), 4), ((1,), 6), ({0: 1}, 6), ("x", 4)])
+def test_a_condition_may_guard_an_index(extra: Any, count: int) -> None:
+    class Guarded(Digits):
+        @counted
+        def has_wanted(self) -> bool:
+            return any(n == 0 or (len(extra) > 0 and n == extra[0]) for n in self.digits)
+
+    assert explore(Guarded(), workers=1, direct="off").counts == {"has_wanted": count}

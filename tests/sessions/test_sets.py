@@ -268,3 +268,29 @@ def test_oversized_history_is_undecided_unless_linearizable(monkeypatch: pytest.
 def test_a_read_of_nil_from_a_set_without_additions_is_a_violation() -> None:
     history = [{"process": "ann", "f": "read", "result": [None], "call": 1, "return": 2}]
     assert verify(history, model="set", consistency=["causal-convergence"]).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    "story",
+    [
+        "a+1 b: b:1",
+        "a+1 a: b:1",
+        "a+1 a:1 a-1 a:",
+        "a+1 b+1 c:1 c:",
+        "a-1 a+1 a:1",
+        "a+2 b:1 a+1 a-1 a:2",
+    ],
+)
+def test_short_stories_match_the_oracle(story: str) -> None:
+    """`a+1` and `a-1` are an add and a remove by the process a, and `a:12` is its read of {1, 2}."""
+    history = one_by_one(
+        [
+            Access(process, "read", "x", None, frozenset(map(int, digits)), OK)
+            if sign == ":"
+            else Access(process, "add" if sign == "+" else "remove", "x", int(digits[0]), None, OK)
+            for process, sign, *digits in story.split()
+        ]
+    )
+    for result in verify(history, model="set", consistency=UNTIMED, allow_vacuous=True).level_results:
+        verdict = Verdict.HOLDS if holds(history, result.level) else Verdict.VIOLATED
+        assert result.verdict is verdict, result.level

@@ -274,3 +274,8 @@ def allows_with_processes(spec: Any, *steps: tuple[str, Any, Any, str]) -> bool:
     """Return whether the specification allows these (function, argument, result, process) steps."""
     state = spec.initial()
     return all((state := spec.step(state, Call(*step))) is not REFUSED for step in steps)
+
+
+@pytest.mark.parametrize(("ids", "are_unique"), [((1, 2, "1", True), True), ((1, 2, 1), False)])
+def test_ids_are_unique_if_they_differ_in_value_or_type(ids: tuple[Any, ...], are_unique: bool) -> None:
+    assert allows(by_name("unique-ids"), *(("generate", None, each) for each in ids)) is are_unique

@@ -8,7 +8,11 @@ from __future__ import annotations
 import pytest
 
 from dscheck import DscheckError, verify
-from dscheck.specifications.versioned_kv import VersionedKeyValue
+from dscheck.common.limits import Budget, Limits
+from dscheck.consistency.versioned_kv.check import check as check_linearizable
+from dscheck.histories.building import Builder
+from dscheck.specifications.versioned_kv import VersionedKeyValue, fields
+from specifications.steps import allows
 from versioned_kv.test_step import Stepped
 
 YES, NO = {"succeeded": True}, {"succeeded": False}
@@ -52,6 +56,7 @@ STORIES = {
         ("range", {"start": "a2", "end": "b"}, ["a2"], [], ["a2", "b"]),
         ("range", {"keys": ["b", "c"]}, [{"key": "b", "value": 1}], [{"key": "b", "value": 2}]),
         ("range", {"limit": 2}, {"entries": ["a1"], "more": True, "count": 3}, {"count": 2}, {"more": False}),
+        ("range", {"limit": 3}, {"entries": ["a1", "a2", "b"], "more": False}, {"count": 4}),
         ("delete", {"prefix": "a"}, 2, 3),
         ("range", {}, ["b"], []),
     ],
@@ -79,6 +84,12 @@ STORIES = {
         (*get("a", at=6), {"error": "compacted"}, 1),
         (*get("a", at=7), 2, None),
         (*get("b"), {"value": None, "revision": 9}, {"value": None, "revision": 6}),
+    ],
+    ("a lease with a ttl", "tags"): [
+        ("grant", {"lease": 7, "ttl": 5}, YES, NO),
+        (*put("a", 1, lease=7), YES),
+        (*get("a"), None, 2),
+        ("renew", {"lease": 7}, NO, YES),
     ],
     ("leases", "tags"): [
         (*put("a", 1, lease=7), {"error": "no-lease"}, YES),
@@ -129,9 +140,29 @@ def test_only_the_right_results_are_accepted(name, versions, cls):
         ((*get("a"), {"value": None, "writes": 1}), "absent"),
         (("delete", {}, 0), "needs one of"),
         (("range", {"limit": -1}, []), "limit"),
+        (("range", {}, {}), "neither entries nor a count"),
         (("grant", {}, YES), "lease"),
     ],
 )
 def test_step_refuses_a_malformed_call(call, problem):
     with pytest.raises(DscheckError, match=problem):
         check(Stepped(versions="revisions", tolerance="inf"), [call])
+
+
+def test_a_model_may_mention_any_revision_up_to_the_greatest_known_one():
+    model = VersionedKeyValue(versions="consecutive", known_versions=[3])
+    first = ("put", fields(key="a", value=1), fields(version=1))
+    for version in (1, 2, 3):
+        assert allows(model, first, ("put", fields(key="a", value=2), fields(version=version))) == (
+            version == 2
+        )
+
+
+def test_a_search_that_lacks_memory_is_undecided_and_says_so():
+    builder = Builder()
+    for row in [builder.invoke(process, "put", process, key="a") for process in range(3)]:
+        builder.respond(row)
+    builder.respond(builder.invoke(0, "get", key="a"), 0)
+    budget = Budget(Limits(memory=1))
+    result = check_linearizable(builder.build(), VersionedKeyValue(), budget, is_initial_unknown=False)
+    assert (result.verdict.value, result.out_of_memory) == ("undecided", True)
