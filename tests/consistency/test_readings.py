@@ -371,3 +371,26 @@ def test_an_echo_may_be_a_wrong_result_if_the_specification_can_return_it(tmp_pa
         '{"process": 0, "f": "get", "result": 1, "call": 3, "return": 4}\n'
     )
     assert verify(path, model=model()).verdict is verdict
+
+
+def test_a_call_without_a_key_may_concern_all_keys_of_a_users_type() -> None:
+    class Names(Specification):
+        name, functions = "names", ("register", "size")
+
+        def initial(self):
+            return 0
+
+        def step(self, state, call):
+            if call.function == "size":
+                return state if call.returned(state) else REFUSED
+            return state + 1
+
+    def check(**key):
+        calls = [{"f": "register", "key": "a"}, {"f": "size", "result": 2, **key}]
+        timed = [
+            one | {"process": 0, "call": 2 * row, "return": 2 * row + 1} for row, one in enumerate(calls)
+        ]
+        return verify(timed, model=Names())
+
+    assert "is undecided: the apparent violation may be due to calls without a key" in check().sentence()
+    assert check(key="a").verdict is Verdict.VIOLATED

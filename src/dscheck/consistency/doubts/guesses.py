@@ -54,6 +54,7 @@ from dscheck.histories.alternatives import Change
 from dscheck.histories.capture.options import mark_affected
 from dscheck.histories.history import OK, SCAN, Alternative, select_rows
 from dscheck.histories.values import COMPOUND, NIL
+from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.functions import ResultKind
 from dscheck.specifications.versioned_kv import VersionedKeyValue
 
@@ -80,7 +81,17 @@ def iter_readings(
     yield from _iter_count_readings(interpretation)
     if interpretation.decisions.is_initial_unknown and has_beginning:
         yield MISSING_WRITES
+    yield from _iter_keyless_readings(interpretation)
     yield from _iter_key_readings(interpretation, results)
+
+
+def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
+    """Yield the reading in which a user's calls without a key, such as `size`, concern all keys."""
+    decisions, is_keyless = interpretation.decisions, interpretation.history.key == NIL
+    if is_own(decisions.specification) and decisions.is_keyed and is_keyless.any() and not is_keyless.all():
+        cause = "calls without a key, which are checked as an object of their own"
+        remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
+        yield AlternativeReading(cause, remedy, lambda other: [other.without(is_keyless)])
 
 
 def _iter_key_readings(
