@@ -94,7 +94,7 @@ def test_no_other_code_makes_the_verdict_holds():
     [
         lambda: explore("peterson"),
         lambda: prove("peterson"),
-        lambda: verify([{"process": 0, "f": "read", "call": 1, "return": 2}]),
+        lambda: verify([(0, "write", 1, None), (0, "read", None, 1)]),
     ],
     ids=["explore", "prove", "verify"],
 )

@@ -92,9 +92,11 @@ def explain_unread_writes(history: History, datatype: str) -> str:
         and (history.calls(*writers, "delete", "remove") & (history.result != NIL)).any()
     ):
         return ""  # the result of an update observes the earlier ones
+    is_silent = mark_calls(history, datatype, lambda function: function.result is ResultKind.NUMBER)
+    observes = (history.outcome == OK) & ~(is_silent & (history.result == NIL))
     for part in (slice(0, 2 * _SAMPLE_RADIUS), slice(0, len(history))):
         accesses = _list_accesses(history, datatype, part, None)
-        is_read = accesses.reads & (history.outcome[accesses.row] == OK)
+        is_read = accesses.reads & observes[accesses.row]
         if (is_read & _mark_after_write(history, accesses, accesses.writes)).any():
             return ""
     return "no read followed a write of its key"

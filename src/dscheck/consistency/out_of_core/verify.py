@@ -271,7 +271,9 @@ class _Aggregator:
         distinct = dict.fromkeys(text for result in results for text in result.warnings)
         warnings = [text for text in distinct if text != NO_OBSERVATION][:_MAX_WARNINGS]
         vacuous = not reasons and all(result.vacuous for result in results)
-        if vacuous:
+        others = (result.untested_reason for result in results if result.untested_reason != NO_OBSERVATION)
+        untested_reason = next(others, NO_OBSERVATION) if vacuous else ""
+        if untested_reason == NO_OBSERVATION:
             warnings.append(NO_OBSERVATION)
         algorithm = "none"
         if results:
@@ -286,7 +288,7 @@ class _Aggregator:
             anomalies=self.first_violation.level_result.anomalies if self.first_violation else (),
             warnings=tuple(warnings),
             vacuous=vacuous,
-            untested_reason=results[0].untested_reason if vacuous and results else "",
+            untested_reason=untested_reason,
             interrupted=self.abort_reason == INTERRUPT_REASON,
             measures={"keys": keys, "broken keys": violated, "pieces": len(results)},
             question="" if self.first_violation else question,
