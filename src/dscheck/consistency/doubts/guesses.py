@@ -44,6 +44,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.checked_results import iter_echo_readings
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.groups import Rows
 from dscheck.consistency.interpretation.acknowledgements import list_result_kinds, restore_echoes
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.level_result import LevelResult
@@ -91,7 +92,16 @@ def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[Alternati
     if is_own(decisions.specification) and decisions.is_keyed and is_keyless.any() and not is_keyless.all():
         cause = "calls without a key, which are checked as an object of their own"
         remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
-        yield AlternativeReading(cause, remedy, lambda other: [other.without(is_keyless)])
+        yield AlternativeReading(cause, remedy, partial(_as_one_object, is_keyless))
+
+
+def _as_one_object(is_keyless: Rows, interpretation: Interpretation) -> list[Interpretation]:
+    """Give back the arguments that `watch` took for keys. If keys remain, leave out the calls without one."""
+    if interpretation.source.watched is not None:
+        whole = replace(interpretation.decisions, all_arguments=True).apply_to(interpretation.source)
+        if (whole.history.key == NIL).all():
+            return [whole]
+    return [interpretation.without(is_keyless)]
 
 
 def _iter_key_readings(
