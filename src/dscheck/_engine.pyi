@@ -1658,7 +1658,7 @@ class Supervisor:
 
     def __new__(cls, folders: Sequence[str], is_isolated: bool) -> Supervisor: ...
     def start(
-        self, command: Sequence[bytes], environment: Sequence[bytes], seed: int, revision: int
+        self, command: Sequence[bytes], environment: Sequence[bytes], seed: int, rules: dict[str, bool]
     ) -> None: ...
     def add_program(self, command: Sequence[bytes], environment: Sequence[bytes]) -> None:
         """Start a further program beside the one that `start` has started."""
@@ -1670,7 +1670,7 @@ class Supervisor:
         """Make all files durable as they are."""
     def serve_turns(self, descriptor: int) -> bytes:
         """Serve the requests for turns on a `Connection`, and return the first other message."""
-    def take_caveats(self) -> tuple[set[str], set[str], set[str], bool]:
+    def take_caveats(self) -> dict[str, Any]:
         """Return the fields of the `Caveats` since the last call."""
     def kill(self) -> None: ...
     def lose_power(self, seed: int) -> int:

@@ -6,6 +6,7 @@ from itertools import count, groupby
 
 import pytest
 
+from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
@@ -54,7 +55,7 @@ def list_outcomes(script, *, seeds=range(24), revision=2, isolate=True):
     with open_host(shell(script), isolate=isolate) as host:
         for seed in seeds:
             with closing(host.create_machine()) as machine:
-                machine.revision = revision
+                machine.rules = find_rules(revision)
                 run_to_end(machine)
                 machine.lose_power(seed)
                 outcome = describe_files(machine)
@@ -169,7 +170,7 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
 def test_what_was_synced_survives(code, survivor, isolate, revision):
     with open_host(python(WRITER + code), isolate=isolate) as host:
         machine = host.create_machine()
-        machine.revision = revision
+        machine.rules = find_rules(revision)
         run_to_end(machine)
         machine.lose_power(LOSES_ALL)
         assert run_to_end(machine) == survivor

@@ -12,10 +12,11 @@ from typing import NamedTuple
 import pytest
 
 from dscheck.common.verdict import Verdict
+from dscheck.harness.revisions import REVISION
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.plan import draw_plan
 from dscheck.simulation.run import execute
-from dscheck.simulation.settings import REVISION, Settings
+from dscheck.simulation.settings import Settings
 from dscheck.simulation.shapes import draw_shape
 from dscheck.simulation.workloads import WORKLOADS, find_workload
 from simulation import broken_servers as broken

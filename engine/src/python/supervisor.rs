@@ -4,7 +4,6 @@
 //! calls `start`, and then `serve_turns`: in each *turn*, the simulator sends input and a time limit, and
 //! gets the program's output. The other methods are called between turns, such as `kill` for a crash.
 
-use std::collections::BTreeSet;
 use std::ffi::{CString, NulError};
 use std::mem::ManuallyDrop;
 use std::os::fd::{FromRawFd, RawFd};
@@ -12,11 +11,9 @@ use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
 use pyo3::prelude::*;
+use pyo3::types::PyDict;
 
-use crate::supervisor::{self, isolation};
-
-/// The fields of `Caveats`: what the program has done that the simulation could not control.
-type CaveatFields = (BTreeSet<String>, BTreeSet<String>, BTreeSet<String>, bool);
+use crate::supervisor::{self, Rules, isolation};
 
 #[pyclass(unsendable, module = "dscheck._engine")]
 struct Supervisor(supervisor::Supervisor);
@@ -31,16 +28,23 @@ impl Supervisor {
     }
 
     /// Starts a program, and stops it before its first instruction. The seed decides its random bytes and the
-    /// order of its threads. `revision` is 1 to replay a run of release 0.3.0, which had a simpler model of
-    /// the disk.
+    /// order of its threads. `rules` has the fields of `Rules` in harness/revisions.py.
     fn start(
         &mut self,
         command: Vec<Vec<u8>>,
         environment: Vec<Vec<u8>>,
         seed: u64,
-        revision: u32,
+        rules: &Bound<'_, PyDict>,
     ) -> PyResult<()> {
-        Ok(self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, revision)?)
+        let read = |name: &str| rules.as_any().get_item(name)?.extract::<bool>();
+        let rules = Rules {
+            journals_names: read("journals_names")?,
+            has_linux_calls: read("has_linux_calls")?,
+            has_tcp_states: read("has_tcp_states")?,
+            syncs_ranges: read("syncs_ranges")?,
+            hides_host: read("hides_host")?,
+        };
+        Ok(self.0.start(&to_c_strings(command)?, &to_c_strings(environment)?, seed, rules)?)
     }
 
     /// Starts a further program on the same machine.
@@ -72,12 +76,16 @@ impl Supervisor {
         Ok(self.0.serve_turns(&socket)?)
     }
 
-    /// Returns and resets the caveats: the system calls that are not simulated, the ways of syncing that are
-    /// not modelled, the paths outside `folders` that the program tried to write, and whether a thread was
-    /// interrupted at a point that depends on real time.
-    fn take_caveats(&mut self) -> CaveatFields {
-        let caveats = std::mem::take(&mut self.0.caveats);
-        (caveats.system_calls, caveats.syncs, caveats.outside_files, caveats.was_preempted)
+    /// Returns and resets the caveats, by the names of their fields.
+    fn take_caveats<'py>(&mut self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        let (caveats, fields) = (std::mem::take(&mut self.0.caveats), PyDict::new(py));
+        fields.set_item("system_calls", caveats.system_calls)?;
+        fields.set_item("syncs", caveats.syncs)?;
+        fields.set_item("outside_files", caveats.outside_files)?;
+        fields.set_item("was_preempted", caveats.was_preempted)?;
+        fields.set_item("denials", caveats.denials)?;
+        fields.set_item("withheld", caveats.withheld)?;
+        Ok(fields)
     }
 
     fn kill(&mut self) {

@@ -14,6 +14,8 @@
 use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 use syscalls::Sysno::{self, *};
 
+use super::Rules;
+
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
 /// The calls that do not wait, and whose result follows from what the program did before and from its files.
@@ -44,10 +46,7 @@ const DETERMINISTIC: &[Sysno] = &[
 const SOCKET_QUERIES: &[Sysno] = &[getsockname, getpeername, getsockopt, setsockopt];
 
 /// Returns the filter. `has_network` means that the program's sockets use the simulated network.
-///
-/// Without `traps_mappings`, every `mmap` is allowed. That is for replaying the runs that were saved under
-/// the first revision of the simulated disk.
-pub fn build(has_network: bool, traps_mappings: bool) -> Vec<sock_filter> {
+pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     let allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
@@ -61,7 +60,7 @@ pub fn build(has_network: bool, traps_mappings: bool) -> Vec<sock_filter> {
         statement(BPF_RET, libc::SECCOMP_RET_KILL_PROCESS),
         load(std::mem::offset_of!(libc::seccomp_data, nr)),
     ];
-    if traps_mappings {
+    if rules.journals_names {
         // A write to a shared mapping changes the file without a system call, so the simulated disk must know
         // which files are mapped in that way. They have MAP_SHARED set, and MAP_ANONYMOUS clear.
         program.extend([

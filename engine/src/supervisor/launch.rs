@@ -54,10 +54,7 @@ impl Supervisor {
             words.iter().map(|word| word.as_ptr()).chain([null()]).collect()
         };
         let (command, environment) = (pointers(command), pointers(environment));
-        // The filter depends on whether sockets are simulated, and on whether `mmap` is trapped. It is not
-        // trapped for the replay of a run that was saved with the first model of the disk, which did not
-        // track mapped files.
-        let mut instructions = filter::build(self.network.is_some(), !self.disk.is_first_revision);
+        let mut instructions = filter::build(self.network.is_some(), self.rules);
         let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
         let mut start_byte = 0u8;
         // SAFETY: all pointers are to local values, and both lists end with a null pointer.

@@ -28,6 +28,7 @@ mod launch;
 mod network;
 mod os;
 mod processes;
+mod rules;
 mod scheduler;
 mod spinning;
 mod streams;
@@ -47,6 +48,7 @@ use calls::timers::Timer;
 use clock::Clock;
 use disk::Disk;
 use network::Network;
+pub use rules::Rules;
 use scheduler::Schedule;
 use streams::Streams;
 use thread::{Thread, Threads};
@@ -64,12 +66,17 @@ pub struct Caveats {
     pub outside_files: BTreeSet<String>,
     /// Whether a thread was interrupted at a point that depends on real time.
     pub was_preempted: bool,
+    /// What Linux would have allowed, but the supervisor refused or changed; see `deny`.
+    pub denials: BTreeSet<String>,
+    /// The features that it reported as absent, as some real kernels do too; see `withhold`.
+    pub withheld: BTreeSet<String>,
 }
 
 /// The state of one simulated machine. The modules above add their own methods to it.
 pub struct Supervisor {
     /// Whether it is in Linux namespaces of its own, with its own process ids, /tmp and network.
     is_isolated: bool,
+    rules: Rules,
     clock: Clock,
     disk: Disk,
     watchdog: Watchdog,
@@ -114,6 +121,7 @@ impl Supervisor {
         os::become_subreaper()?;
         Ok(Supervisor {
             is_isolated,
+            rules: Rules::default(),
             clock: Clock::new()?,
             disk: Disk::new(folders),
             watchdog: Watchdog::start(),
@@ -143,17 +151,16 @@ impl Supervisor {
 
     /// Starts a program in the current directory, and stops it before its first instruction.
     ///
-    /// The seed decides its entropy and its schedule. `revision` is 1 for the replay of a plan of release
-    /// 0.3.0, which had a simpler model of the disk.
+    /// The seed decides its entropy and its schedule.
     pub fn start(
         &mut self,
         command: &[CString],
         environment: &[CString],
         seed: u64,
-        revision: u32,
+        rules: Rules,
     ) -> io::Result<()> {
         self.kill();
-        self.disk.is_first_revision = revision == 1;
+        (self.rules, self.disk.rules) = (rules, rules);
         self.exit_status = None;
         self.entropy = Random::new(seed, 0);
         self.schedule = Schedule::new(self.entropy.bits());

@@ -7,6 +7,7 @@ Start at `run`, which uses the other modules in this order:
     nemesis      injects and heals the faults; `partitions` says which links a partition cuts
     recovery     after the last fault, waits until calls succeed again, and reads all data from every node
     account      counts the calls and faults, so that the result can say what was tested
+    revisions    the rules by which a simulated plan of each release is executed
 
 The harness checks no history. `docs/design/harness.md` has its rules and time limits.
 """

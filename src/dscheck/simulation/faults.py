@@ -10,8 +10,6 @@ nemesis calls `SimulatedNodes.prepare`, and stays in the returned context until 
     partition n0           adds a loss of 100% to the links to and from n0   removes that
 
 Any faults may overlap. A fault has *struck* once it has affected a message or a running program.
-`Settings.revision` is 1 only in the replay of a plan that release 0.3.0 saved. The branches on it keep that
-release's behaviour, so that such a run repeats exactly.
 
 A `FaultStep` is the fault as planned, and a `Fault` is the record of its occurrence, with the actual targets
 in `nodes` and a description in `detail`. A step's `fault` is its full name, such as "partition:ring", and its
@@ -185,7 +183,7 @@ class SimulatedNodes(Nodes):
         messages that wait for the fault's end, and is None for a fault that holds none back.
         """
         network, seed, max_delay = self._world.network, self._world.surroundings.seed, MAX_DELAY
-        if self._world.settings.revision > 1:  # some bugs need a message that is only slightly late
+        if self._world.settings.rules.varies_delays:  # some bugs need a message that is only slightly late
             max_delay //= Random(f"{seed} {step.time} delay").choice((1, 4, 16))
         added = []
         for pair in pairs:
@@ -203,7 +201,9 @@ class SimulatedNodes(Nodes):
 
     def _holds_messages(self, step: FaultStep) -> bool:
         """Whether the step is a delay of 100%, which holds all its messages back until it ends."""
-        return step.kind == "delay" and step.amount == 100 and self._world.settings.revision > 1
+        return (
+            step.kind == "delay" and step.amount == 100 and self._world.settings.rules.holds_delayed_messages
+        )
 
 
 def list_nodes_to_stop(world: World, step: FaultStep) -> list[Node]:
@@ -217,7 +217,7 @@ def list_nodes_to_stop(world: World, step: FaultStep) -> list[Node]:
     """
     if step.kind in NETWORK_FAULTS and step.trigger == "time":
         return []
-    is_for_all = step.fault in PARTITIONS or world.settings.revision == 1
+    is_for_all = step.fault in PARTITIONS or not world.settings.rules.stops_only_targets
     return [world.nodes[name] for name in (world.nodes if is_for_all else step.nodes)]
 
 

@@ -15,8 +15,6 @@ names anything. Last come `reset_final_reads`, `start_final_read` for each node,
 * *Services* are the key-value stores that the simulator offers to the nodes. Some may reply with stale
   values.
 * `events.advance(duration, until)` runs the simulation for that many nanoseconds, or until a condition holds.
-* `Settings.revision` is 1 only in the replay of a plan that release 0.3.0 saved. Such a run follows the rules
-  of that release, so that it repeats exactly.
 """
 
 from __future__ import annotations
@@ -93,7 +91,7 @@ class SimulatedLoad(Load):
         are the functions whose last calls have all failed.
         """
         if self._nodes.last_heal_line is None:
-            if self._world.settings.revision == 1:
+            if not self._world.settings.rules.judges_each_node:
                 return {}
             counts = count_calls_since_success(self._clients.recorder.lines)
             return {name: "" for name, count in counts.items() if count >= _MIN_FAILURES}
@@ -105,7 +103,7 @@ class SimulatedLoad(Load):
     def list_unanswered(self) -> list[Unanswered]:
         """Return the types of request to which each node owes an answer, with their counts in recovery."""
         log = self._clients.requests
-        if self._world.settings.revision == 1:
+        if not self._world.settings.rules.judges_each_node:
             counts = log.count_without_any_reply(self._recovery_start)
         else:
             counts = log.count_unanswered(self._recovery_start)

@@ -15,8 +15,8 @@ a peer's reply to finish its setup, so they are not held forever. During a setup
     a peer, after a restart     when the setup has ended, 10 ms after the node has sent a message to a peer,
                                 or after half of `init_timeout`, whichever is first
 
-Runs that release 0.3.0 saved are replayed with *revision* 1 of these rules, which holds the peers' messages
-in every setup, until its end or half of `init_timeout`.
+Without the rule `orders_setup`, the peers' messages are held in every setup, until its end or half of
+`init_timeout`.
 """
 
 from __future__ import annotations
@@ -63,7 +63,6 @@ class NodeSetup:
     ) -> None:
         self._name, self._requests, self._pauses, self._deliver = name, requests, pauses, deliver
         self._settings, self._events, self._network = settings, events, network
-        self._is_first_revision = settings.revision == 1
         self._incarnation = 0
         """How often the node has been killed. A scheduled action does nothing if that has changed."""
         self._is_running = self._admits_peers = False
@@ -80,7 +79,7 @@ class NodeSetup:
     def is_first(self) -> bool:
         """Whether the first setup, which follows Maelstrom's order, has yet to end."""
         has_ended = self._is_running and not self.unanswered
-        return not (self._incarnation or self._is_first_revision or has_ended)
+        return self._settings.rules.orders_setup and not (self._incarnation or has_ended)
 
     def begin(self) -> None:
         """Send the first request to the program, which has just started."""
@@ -107,7 +106,7 @@ class NodeSetup:
         if not (self.unanswered and body.get("in_reply_to") == self._last_msg_id):
             return
         request = self.unanswered[0]["type"]
-        has_restarted = self._incarnation and not self._is_first_revision
+        has_restarted = self._incarnation and self._settings.rules.repeats_topology
         if has_restarted and (request, body.get("type")) == ("topology", "error"):
             # A fault may keep the node from reaching its neighbours, so the request is repeated.
             self._events.schedule(self._events.now + SECOND, self._continue, self._incarnation)
@@ -132,7 +131,7 @@ class NodeSetup:
 
     def note_message_to_peer(self, time: int) -> None:
         """The node has sent a message to a peer during its setup, so it may be waiting for the reply."""
-        if not self._is_first_revision:
+        if self._settings.rules.orders_setup:
             self._admit_peers_later(time, _HANDLER_TIME)
 
     def _continue(self, incarnation: int) -> None:

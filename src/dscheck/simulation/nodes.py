@@ -98,9 +98,11 @@ class Node:
     ) -> None:
         self.name, self.machine, self._surroundings = name, machine, surroundings
         settings = surroundings.settings
-        machine.name, machine.revision = name, settings.revision
+        machine.name, machine.rules = name, settings.rules
         has_power_losses = "power" in map(get_fault_kind, settings.faults)
-        self._reports_risk = self._can_report_risk and has_power_losses and settings.revision > 2
+        self._reports_risk = (
+            self._can_report_risk and has_power_losses and machine.rules.stops_at_tearable_writes
+        )
         machine.stops_at_tearable_write = self._reports_risk
         self._events, self._network = surroundings.events, surroundings.network
         self._peers = settings.node_names
@@ -114,7 +116,6 @@ class Node:
         self.setup = NodeSetup(name, setup, settings, self._events, self._network, self._pauses, self.receive)
         self._incarnation = 0
         """How often it has been killed."""
-        self._is_first_revision = settings.revision == 1
         self._log_size = 0
         self.log = deque[Chunk]()
         """The end of its standard error."""
@@ -284,7 +285,7 @@ class Node:
         the network's mean latency, but to at most 5 ms. Each turn without input multiplies it by 4: with a
         latency of 0.5 ms, it is 0.5, 2, 8 and then 10 ms.
         """
-        if self._is_first_revision:
+        if not self.machine.rules.scales_lookahead:
             wanted = 2 * last
         else:
             wanted = max(4 * last, min(self._network.latency, _MAX_LOOKAHEAD // 2))

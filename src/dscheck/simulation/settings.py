@@ -25,10 +25,9 @@ from dscheck.harness.plan import (
     require_shape,
     require_time,
 )
+from dscheck.harness.revisions import REVISION, Rules, find_rules
 
 MAX_NODES: Final = 100
-REVISION: Final = 4
-"""The current value of `Settings.revision`."""
 DEFAULT_CLIENTS_PER_NODE: Final = 10
 """Calls come in bursts of up to 8. With more clients than that, all calls of a burst can overlap."""
 
@@ -105,9 +104,7 @@ class Settings:
     revision: int = REVISION
     """The version of the rules for executing a plan. A saved plan keeps its own, so that it repeats exactly.
 
-    Revision 1 is that of release 0.3.0, whose files lack this field. From revision 3 on, a node of a run
-    with the fault `power` stops after each write that can be torn. From revision 4 on, some workloads make
-    further reads.
+    The files of release 0.3.0 lack this field, and have revision 1.
     """
 
     def __post_init__(self) -> None:
@@ -134,6 +131,10 @@ class Settings:
                 raise OptionError(f"there is no fault {fault!r:.80}. {suggest(fault, FAULTS)}")
             if self.nodes < (needed := count_needed_nodes(fault)):
                 raise OptionError(f"{fault} affects messages between nodes, so use at least {needed} nodes")
+
+    @property
+    def rules(self) -> Rules:
+        return find_rules(self.revision)
 
     @property
     def node_names(self) -> tuple[str, ...]:

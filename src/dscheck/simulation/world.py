@@ -9,9 +9,7 @@ A world creates them, and routes each message that arrives by its `dest`:
 
 That is `MaelstromWorld`. Real servers have another subclass of `World`, in `servers/world.py`.
 
-A run follows a *plan*, a list of timed steps. `Settings.revision` is the version of the rules for executing
-it. It is 1 only in the replay of a plan that release 0.3.0 saved, which must repeat exactly. So behaviour
-that those rules lack is guarded by `revision > 1`.
+A run follows a *plan*, a list of timed steps.
 
 Times are simulated nanoseconds. `events.advance(timeout, condition)` runs the simulation until the condition
 holds or the timeout has passed, and returns whether the condition holds.
@@ -125,7 +123,7 @@ class MaelstromWorld(World):
         """
         nodes = self.nodes.values()
         self.events.advance(SECOND, lambda: all(node.is_running for node in nodes))
-        if self.settings.revision > 1:
+        if self.settings.rules.orders_setup:
             self._wait_for_nodes(timeout, lambda node: node.setup.is_initialised)
             for node in nodes:
                 node.setup.send_topology()
@@ -157,7 +155,7 @@ class MaelstromWorld(World):
             self.nodes[sender].setup.handle_reply(packet)
 
     def handle_kill(self, node: str) -> None:
-        if self.settings.revision > 1:
+        if self.settings.rules.resets_clients:
             self.clients.reset_connections(node)
 
     def _refuse(self, client: str, node: str, request: dict[str, Any]) -> None:

@@ -15,6 +15,7 @@ from dscheck.consistency.verification import Verification
 from dscheck.harness.environment import Environment
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, to_nanoseconds
 from dscheck.harness.recovery import Recovery, RecoveryRules
+from dscheck.harness.revisions import REVISION
 from dscheck.histories.capture import recorder as capture
 from dscheck.recording.load import RealLoad
 from dscheck.recording.run import build_header
@@ -29,7 +30,7 @@ from dscheck.simulation.recorder import SimulatedRecorder
 from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.tasks import Tasks
-from dscheck.simulation.settings import REVISION, Settings
+from dscheck.simulation.settings import Settings
 
 CLIENTS = 8
 

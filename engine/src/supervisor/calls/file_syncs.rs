@@ -62,10 +62,9 @@ impl Supervisor {
     /// Handles `sync_file_range`, which is not modelled.
     ///
     /// With only the flag `SYNC_FILE_RANGE_WRITE`, as PostgreSQL uses it, it starts writes but waits for
-    /// none, and so can be ignored. `is_first_revision` is set in the replay of a failure that release 0.3.0
-    /// saved, which must not make this exception.
+    /// none, and so can be ignored.
     pub(super) fn sync_range(&mut self, call: &Call) -> Action {
-        if call.arguments[3] as u32 == libc::SYNC_FILE_RANGE_WRITE && !self.disk.is_first_revision {
+        if call.arguments[3] as u32 == libc::SYNC_FILE_RANGE_WRITE && self.rules.journals_names {
             return Action::Execute;
         }
         self.allow_unmodelled_sync(call)

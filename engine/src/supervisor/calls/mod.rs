@@ -122,9 +122,9 @@ impl Supervisor {
                 Action::Return(self.write_entropy(call.thread, call.arguments[0], call.arguments[1]))
             }
             sched_getaffinity | sched_setaffinity | getcpu | sysinfo => self.describe_host(call),
-            clock_settime | settimeofday => Action::Fail(libc::EPERM),
+            clock_settime | settimeofday => self.withhold("setting the clock", libc::EPERM),
             // Runtimes probe for these, and do without them.
-            rseq | openat2 | futex_waitv | io_uring_setup => Action::Fail(libc::ENOSYS),
+            rseq | openat2 | futex_waitv | io_uring_setup => self.withhold(call.number.name(), libc::ENOSYS),
             _ => self.allow_unsimulated(call.number.name()),
         })
     }
@@ -212,6 +212,19 @@ impl Supervisor {
             Stop::Exit(_) => -i64::from(libc::ESRCH),
             _ => call.thread.registers().rax as i64,
         })
+    }
+
+    /// Fails a call that Linux would allow. A later failure of the run is then undecided. `what` is a noun
+    /// phrase for the report, such as "a connection to 10.0.0.1".
+    fn deny(&mut self, what: &str, errno: i32) -> Action {
+        self.caveats.denials.insert(what.to_owned());
+        Action::Fail(errno)
+    }
+
+    /// Fails a call as an older or restricted kernel does. The report names it, but a failure still counts.
+    fn withhold(&mut self, what: &str, errno: i32) -> Action {
+        self.caveats.withheld.insert(what.to_owned());
+        Action::Fail(errno)
     }
 
     /// Lets the kernel execute a call that is not simulated, and notes its name for the report.

@@ -37,6 +37,7 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::Rules;
 use content::{BLOCK, SECTOR};
 use versions::{SharedVersions, Snapshot, Versions};
 
@@ -89,9 +90,8 @@ pub struct Disk {
     journal: VecDeque<(u64, Change)>,
     /// The last sequence number that was given out. Entries of the journal and snapshots share this counter.
     last_sequence: u64,
-    /// Whether to use the simpler disk model of release 0.3.0, so that a run saved by that release repeats
-    /// exactly. That model has no journal, keeps no unsynced data, and assumes that any file may be mapped.
-    pub is_first_revision: bool,
+    /// Without `journals_names`, there is no journal, no unsynced data is kept, and any file may be mapped.
+    pub rules: Rules,
     /// Whether the program has synced in a way that is not modelled. A power loss then discards nothing.
     pub keeps_everything: bool,
 }
@@ -108,7 +108,7 @@ impl Disk {
     /// Begins to follow a regular file that is about to change. If it cannot be read, it loses nothing.
     pub fn track(&mut self, path: &Path, metadata: &Metadata) {
         if metadata.is_file() && !self.files.contains_key(&identify(metadata)) {
-            match File::open(path).and_then(|file| Versions::new(&file, self.is_first_revision)) {
+            match File::open(path).and_then(|file| Versions::new(&file, !self.rules.journals_names)) {
                 Ok(versions) => _ = self.files.insert(identify(metadata), versions),
                 Err(_) => self.set_write_through(metadata),
             }
@@ -168,7 +168,7 @@ impl Disk {
     /// Adds a change of a file's length to the journal, with the content that the file has now.
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
         self.note_write(metadata, None);
-        if self.is_first_revision || self.write_through.contains(&identify(metadata)) {
+        if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
             return;
         }
         match self.take_snapshot(path) {
@@ -185,7 +185,7 @@ impl Disk {
     pub fn prepare_rename(&mut self, from: PathBuf, to: PathBuf) -> Option<Change> {
         let replaced = match to.symlink_metadata() {
             Err(_) => None,
-            Ok(metadata) if metadata.nlink() == 1 && !self.is_first_revision => {
+            Ok(metadata) if metadata.nlink() == 1 && self.rules.journals_names => {
                 self.track(&to, &metadata);
                 let versions = self.files.get(&identify(&metadata))?.clone();
                 // All of a write-through file is durable, but its saved copy may be outdated.
@@ -201,7 +201,7 @@ impl Disk {
 
     /// Appends a change to the journal.
     pub fn record(&mut self, change: Change) {
-        if self.is_first_revision {
+        if !self.rules.journals_names {
             return self.commit_journal();
         }
         self.last_sequence += 1;

@@ -33,7 +33,7 @@ impl Disk {
             return Ok(0);
         }
         let mut random = Random::new(seed, 0);
-        let keeps_data = random.one_in(KEEPS_DATA_ONE_IN) && !self.is_first_revision;
+        let keeps_data = random.one_in(KEEPS_DATA_ONE_IN) && self.rules.journals_names;
         // An append changes the file's length, and a real journal would have that change after the earlier
         // ones. Appends are not in this journal, so unsynced data is kept only together with the whole
         // journal. Otherwise, nothing of the journal survives, or a random prefix, or all.

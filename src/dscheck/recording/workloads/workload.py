@@ -19,12 +19,12 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from ctypes import Structure, c_int64, c_wchar, sizeof
 from dataclasses import dataclass, field
-from math import inf
 from mmap import mmap
 from random import Random
 from typing import Any, ClassVar, Final, TypeVar, cast
 
 from dscheck._compat import aliases, overrides
+from dscheck.harness.revisions import find_rules
 from dscheck.histories.capture.recorder import Call, Recorder, Transaction
 from dscheck.recording.attempts import Attempts
 from dscheck.recording.runtime import monotonic_ns
@@ -249,11 +249,8 @@ class Workload(ABC, metaclass=aliases.Overridable):
     """The consistency level that `--verify` checks. The default is the level that the system claims."""
     _final_read_fits_any_act = False
     """Whether `finish` reads a whole set, queue or log, and so also sees what a subclass's `act` wrote."""
-    _plan_revision: float = inf
-    """Under `record --simulate`, the version of the rules for the run's plan.
-
-    A saved plan must repeat exactly, so a call that release 0.4.0 did not make needs a revision above 3.
-    """
+    _plan_rules = find_rules()
+    """Under `record --simulate`, the rules of the run's plan."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

@@ -16,10 +16,10 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from typing import ClassVar, NamedTuple
 
-from dscheck.simulation.settings import REVISION
+from dscheck.harness.revisions import find_rules
 
 
 class Chunk(NamedTuple):
@@ -60,15 +60,16 @@ class Caveats:
     """The paths outside its own folders that it tried to write. On an isolated machine that fails."""
     was_preempted: bool = False
     """Whether a thread was interrupted in real time, because it made no system call for too long."""
+    denials: set[str] = field(default_factory=set)
+    """What Linux would have allowed, but the supervisor refused or changed."""
+    withheld: set[str] = field(default_factory=set)
+    """The features that the supervisor reported as absent, as some real kernels do too."""
     unread_files: dict[str, str] = field(default_factory=dict)
     """Why `read_files` left out a file or folder, by a path such as `n0/data/log`."""
 
     def update(self, other: Caveats) -> None:
-        self.system_calls |= other.system_calls
-        self.syncs |= other.syncs
-        self.outside_files |= other.outside_files
-        self.was_preempted |= other.was_preempted
-        self.unread_files |= other.unread_files
+        for name in (one.name for one in fields(self)):
+            setattr(self, name, getattr(self, name) | getattr(other, name))
 
 
 class Machine(ABC):
@@ -77,11 +78,8 @@ class Machine(ABC):
     def __init__(self) -> None:
         self.name = ""
         """The name of its node."""
-        self.revision = REVISION
-        """The version of the simulation's behaviour. Set it before the first start.
-
-        A saved run stores the revision with which it was made, so that later releases repeat it exactly.
-        """
+        self.rules = find_rules()
+        """The rules of the run's plan. Set them before the first start."""
         self.caveats = Caveats()
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""

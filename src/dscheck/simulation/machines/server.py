@@ -12,6 +12,7 @@ after each crash.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import asdict
 from typing import NamedTuple
 
 from dscheck.simulation.machines.launcher import Connection
@@ -66,11 +67,10 @@ class ServerMachine(SupervisedMachine):
     def start(self, seed: int) -> None:
         """Start all programs that were added. `seed` determines their entropy and their schedule.
 
-        The supervisor's `start` takes the first program, and its `add_program` each further one. The
-        inherited `revision` is the version of the simulator's behaviour, so that saved runs still repeat.
+        The supervisor's `start` takes the first program, and its `add_program` each further one.
         """
         first, *others = self._programs
-        self._execute_as(*first, "start", seed, self.revision)
+        self._execute_as(*first, "start", seed, asdict(self.rules))
         for other in others:
             self._execute_as(*other, "add_program")
         self._is_running = True

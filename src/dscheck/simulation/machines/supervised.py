@@ -25,6 +25,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import closing, suppress
+from dataclasses import asdict
 from pathlib import Path
 from struct import Struct
 from tempfile import gettempdir
@@ -186,12 +187,8 @@ class SupervisedMachine(Machine):
             return b""
 
     def start(self, seed: int) -> None:
-        """Start the program. `seed` determines its entropy and schedule.
-
-        The inherited `revision` selects the version of the simulator's behaviour, so that old runs still
-        repeat.
-        """
-        self._execute(self._program, "start", seed, self.revision)
+        """Start the program. `seed` determines its entropy and schedule."""
+        self._execute(self._program, "start", seed, asdict(self.rules))
 
     def _execute(self, program: Program, method: str, *arguments: object) -> None:
         """Start a program, by the supervisor's method `start` or `add_program`."""
@@ -237,7 +234,7 @@ class SupervisedMachine(Machine):
         if end != len(reply):
             raise _SupervisorError("run a node", _SUPERVISOR_ENDED)
         if has_caveats:
-            self.caveats.update(Caveats(*self._request("run a node", ("take_caveats", ()))))
+            self.caveats.update(Caveats(**self._request("run a node", ("take_caveats", ()))))
         wake_time, status = None if wake_time == _NONE else wake_time, None if status == _NONE else status
         return Turn(time, wake_time, output, log, status, *flags)
 

@@ -259,7 +259,7 @@ def _list_assumptions(runner: Runner) -> Iterator[str]:
     if runner.host.is_virtual:  # time is simulated
         yield "threads switch only at system calls"
         if "power" in map(get_fault_kind, runner.setup.settings.faults):
-            if runner.setup.settings.revision == 1:  # a run of release 0.3.0, with its simpler disk
+            if not runner.setup.settings.rules.journals_names:
                 yield "under power, creating, renaming and deleting a file are durable at once"
             else:
                 yield "under power, a deletion or any sync makes all earlier creations and renames durable"

@@ -96,7 +96,7 @@ class ServerLoad(SessionLoad):
         names, events = world.settings.node_names, world.events
         super().__init__(system, workload, _DescribingRecorder(header, lambda: events.now), names)
         self._world, self._events, self._numbers = world, events, numbers
-        workload._plan_revision = world.settings.revision
+        workload._plan_rules = world.settings.rules
         # `unstarted` has the numbers of the steps that are still queued, or were dropped for waiting too
         # long.
         self.descriptions, self.unstarted = self.recorder.descriptions, set[int]()

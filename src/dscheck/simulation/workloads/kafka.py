@@ -78,7 +78,7 @@ class Kafka(NodeWorkload):
         """
         ends = {key: max(offsets) for key, offsets in self._acknowledged.items()}
         positions = dict.fromkeys(ends, 0)
-        halved_at = ends if self.run_settings.revision > 3 else {}
+        halved_at = ends if self.run_settings.rules.makes_further_reads else {}
         # `ends` never changes, so the loop is skipped if nothing was sent, and otherwise ends at the first
         # poll without new records.
         while ends:
@@ -96,9 +96,7 @@ class Kafka(NodeWorkload):
         missing = keys = sorted(self._committed_keys[session.node] - self._omissible_keys)
         if not keys:
             return
-        # In revision 1, which replays a failure that release 0.3.0 saved, the history must not have this
-        # call, because that release did not record it.
-        with nullcontext() if self.run_settings.revision == 1 else client.call("assign", keys):
+        with client.call("assign", keys) if self.run_settings.rules.records_assignments else nullcontext():
             for _ in range(_MAX_STALE_REPLIES):
                 if missing:
                     listed = _list_committed(client, keys)

@@ -94,9 +94,6 @@ class LinKv(NodeWorkload):
         the key already exists           cas(nil, nil) -> false
 
     The second is true of a key that exists, since its value is not nil.
-
-    `run_settings.revision` is the version of the workload. Revision 1 replays the saved runs of release
-    0.3.0, in which no call is restated.
     """
 
     header: ClassVar = {"datatype": "cas-register"}
@@ -141,7 +138,10 @@ class LinKv(NodeWorkload):
             error = self._update(client, key, new, {"type": "cas", "key": key, "from": old, "to": new})
             if error is None:
                 call.result = True
-            elif self.run_settings.revision == 1 and error.code in (KEY_DOES_NOT_EXIST, PRECONDITION_FAILED):
+            elif not self.run_settings.rules.restates_calls and error.code in (
+                KEY_DOES_NOT_EXIST,
+                PRECONDITION_FAILED,
+            ):
                 call.result = False
             elif error.code != PRECONDITION_FAILED:
                 call.result = self._restate(client, key, error)
@@ -171,7 +171,7 @@ class LinKv(NodeWorkload):
         Any other error is raised, which records the call as failed. So is "already exists" for a key with an
         acknowledged write, since that says nothing new.
         """
-        if self.run_settings.revision == 1:
+        if not self.run_settings.rules.restates_calls:
             raise error
         if error.code == KEY_DOES_NOT_EXIST:
             cast("SimulatedRecorder", client.recorder).restate_call("read")

@@ -49,13 +49,9 @@ class NodeWorkload(Workload):
         return client.random.random() < weight / (1 + weight)
 
     def _require_result(self, session: NodeSession, condition: bool, problem: str) -> None:
-        """Report the last reply as a wrong result, unless the condition holds.
-
-        A saved run keeps the `revision` of the simulator's rules, so that it repeats exactly. Under revision
-        1, that of release 0.3.0, such a reply counts as a breach of the protocol instead, and is not recorded
-        in the history.
-        """
-        require = session.require if self.run_settings.revision == 1 else session.require_result
+        """Report the last reply as a wrong result, unless the condition holds."""
+        is_recorded = self.run_settings.rules.records_wrong_results
+        require = session.require_result if is_recorded else session.require
         require(condition, problem)
 
     def _resume_used_keys(self, client: Client, batch: int = 1) -> Iterator[list[int]]:

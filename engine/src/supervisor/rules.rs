@@ -1,0 +1,11 @@
+//! The rules of the plan that is executed, so that a saved plan of any release repeats exactly.
+
+/// The fields of `Rules` in `dscheck/harness/revisions.py` that the supervisor needs. They are defined there.
+#[derive(Clone, Copy, Default)]
+pub struct Rules {
+    pub journals_names: bool,
+    pub has_linux_calls: bool,
+    pub has_tcp_states: bool,
+    pub syncs_ranges: bool,
+    pub hides_host: bool,
+}

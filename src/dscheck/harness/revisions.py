@@ -1,0 +1,72 @@
+"""The rules by which each revision executes a simulated plan.
+
+A saved plan stores its revision, and must repeat exactly in every later release. So a change to what a run
+does is a new field here, and no other code compares revisions:
+
+>>> find_rules(2).holds_delayed_messages, find_rules(2).stops_at_tearable_writes
+(True, False)
+
+Release 0.3.0 wrote revision 1, release 0.4.0 revision 3, and release 0.5.0 revision 4.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, fields
+from functools import cache
+from typing import Any, Final
+
+REVISION: Final = 4
+"""The revision of new plans."""
+
+
+def _since(revision: int) -> Any:
+    return field(default=True, metadata={"since": revision})
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """Each field is true from some revision on. The supervisor gets a copy (`supervisor/rules.rs`)."""
+
+    orders_setup: bool = _since(2)
+    """All nodes get `init` before any gets `topology`, and the messages of peers wait for the first setup."""
+    repeats_topology: bool = _since(2)
+    """A restarted node that answers `topology` with an error gets it again."""
+    resets_clients: bool = _since(2)
+    """A kill ends the calls that wait for the node."""
+    scales_lookahead: bool = _since(2)
+    """The length of a node's turns depends on the latency."""
+    varies_delays: bool = _since(2)
+    """Each fault `delay` draws its longest delay."""
+    holds_delayed_messages: bool = _since(2)
+    """A delay of 100% holds all its messages back until it ends."""
+    stops_only_targets: bool = _since(2)
+    """A fault other than a partition stops only its own nodes, not all."""
+    judges_each_node: bool = _since(2)
+    """Recovery also asks whether each node answers its last requests, and succeeds without faults."""
+    records_wrong_results: bool = _since(2)
+    """A wrong result stays in the history, instead of ending the run."""
+    restates_calls: bool = _since(2)
+    """A `cas` that fails is recorded as what its error shows."""
+    records_assignments: bool = _since(2)
+    """The workload `kafka` records its final `assign`."""
+    journals_names: bool = _since(2)
+    """A power loss can undo changes of names, and keep a part of the unsynced data."""
+
+    stops_at_tearable_writes: bool = _since(3)
+    """With the fault `power`, a node stops after each write that can be torn."""
+
+    makes_further_reads: bool = _since(4)
+    """Five workloads make the reads that some of their promises need."""
+    has_linux_calls: bool = _since(4)
+    """System calls and socket options that were refused or ignored behave as in Linux."""
+    has_tcp_states: bool = _since(4)
+    """Connections have bounded buffers and timers, and stay half-open after a power loss."""
+    syncs_ranges: bool = _since(4)
+    """A synchronous descriptor makes only its own writes durable, and `msync` only its range."""
+    hides_host: bool = _since(4)
+    """The host's entropy, usage and file times are hidden or seeded."""
+
+
+@cache
+def find_rules(revision: int = REVISION) -> Rules:
+    return Rules(**{rule.name: revision >= rule.metadata["since"] for rule in fields(Rules)})
