@@ -20,6 +20,7 @@
 //! A blocking call takes three steps. `apply` stores a `Wait` in the thread, and other threads run. When the
 //! scheduler next chooses the thread, it calls `end_wait`. That completes the call, or stores the wait again.
 
+mod connections;
 mod descriptors;
 mod file_names;
 mod file_syncs;

@@ -29,8 +29,7 @@
 //! ```
 //!
 //! A variable `peer` below is the whole name of the other end, so `peer.own` is the destination's address.
-//! `is_established(peer)` is `Some(false)` while a CONNECT is unanswered, `Some(true)` once it is accepted,
-//! and `None` if it was refused or the connection is over. `try_receivers` tries the socket of this machine
+//! Connections to other machines are in `connections.rs`. `try_receivers` tries the socket of this machine
 //! that is bound to an address, and then one that is bound to 0.0.0.0 with the same port.
 
 use std::fs::File;
@@ -40,12 +39,10 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use syscalls::Sysno;
 
 use super::Action;
-use super::descriptors::read_buffers;
-use crate::supervisor::clock::NEVER;
+use crate::supervisor::Supervisor;
 use crate::supervisor::network::names::{self, ADDRESS_SIZE, Name};
-use crate::supervisor::network::{Network, kind, try_receivers};
-use crate::supervisor::thread::{Call, Event};
-use crate::supervisor::{Supervisor, os};
+use crate::supervisor::network::{Network, try_receivers};
+use crate::supervisor::thread::Call;
 
 /// The files in a process's folder of /proc that show its real use of time and memory. That differs from run
 /// to run, so they are hidden.
@@ -93,7 +90,7 @@ impl Supervisor {
         }))
     }
 
-    fn get_network(&mut self) -> &mut Network {
+    pub(super) fn get_network(&mut self) -> &mut Network {
         self.network.as_mut().expect("only a machine with a network handles these calls")
     }
 
@@ -124,23 +121,12 @@ impl Supervisor {
         }
         // A stream socket that has a peer is calling `connect` for the second time.
         if let Some(peer) = names::read_peer(&socket) {
-            return Ok(Action::Fail(match network.is_established(peer) {
-                Some(false) => libc::EALREADY,
-                None if peer.is_remote() => libc::ECONNREFUSED,
-                _ => libc::EISCONN,
-            }));
+            return Ok(if peer.is_remote() { self.connect_again(peer) } else { Action::Fail(libc::EISCONN) });
         }
         if !is_remote {
             return try_receivers(address, |name| names::connect(&socket, name)).map(|()| Action::Return(0));
         }
-        network.connect(&socket, peer)?;
-        self.capture_segments();
-        if !os::is_blocking(&socket) {
-            return Ok(Action::Fail(libc::EINPROGRESS));
-        }
-        // The socket becomes writable when the other machine has answered. `execute_for_server` then
-        // completes the call.
-        Ok(Action::Wait(Event::Descriptors(vec![(socket, libc::POLLOUT)]), NEVER))
+        self.connect_to_remote(socket, peer)
     }
 
     /// Handles `getsockopt`. All options of TCP and IP read as zero.
@@ -152,9 +138,8 @@ impl Supervisor {
         }
         let Ok(socket) = self.threads[call.thread].duplicate(descriptor) else { return Action::Execute };
         let result = match option as i32 {
-            // The supervisor refuses a connection by closing its end with data unread, which sets an error.
             libc::SO_ERROR if names::read_peer(&socket).is_some_and(Name::is_remote) => {
-                if names::read_option(&socket, libc::SO_ERROR) == 0 { 0 } else { libc::ECONNREFUSED }
+                self.take_error(&socket)
             }
             libc::SO_DOMAIN if names::read_own(&socket).is_some() => libc::AF_INET,
             _ => return Action::Execute,
@@ -162,42 +147,6 @@ impl Supervisor {
         call.thread.write(value, &result.to_ne_bytes());
         call.thread.write(size, &4u32.to_ne_bytes());
         Action::Return(0)
-    }
-
-    /// Handles a write to another machine, or a datagram with a destination address, by taking the bytes from
-    /// the thread's memory. Returns None for any other write, which is then handled as usual.
-    pub(super) fn send(&mut self, call: &Call, socket: &File) -> Option<Action> {
-        let network = self.network.as_mut()?;
-        let segment_kind = if is_datagram(socket) { kind::DATAGRAM } else { kind::DATA };
-        let destination = match call.number {
-            Sysno::sendto => read_address(call, call.arguments[4]),
-            Sysno::sendmsg => read_address(call, call.thread.read_words::<1>(call.arguments[1])?[0] as u64),
-            _ => None,
-        };
-        let peer = match destination.filter(|_| segment_kind == kind::DATAGRAM) {
-            Some(address) => network.name_peer(socket, address).ok()?,
-            None => names::read_peer(socket).filter(|name| name.is_remote())?,
-        };
-        if segment_kind == kind::DATA {
-            network.is_established(peer)?; // otherwise the kernel reports the broken pipe
-        }
-        let data = read_buffers(call);
-        if network.is_local(*peer.own.ip()) {
-            _ = try_receivers(peer.own, |name| names::send(socket, &data, Some(name)));
-        } else if !network.is_remote(*peer.own.ip()) {
-            return Some(Action::Fail(libc::ENETUNREACH));
-        } else if !data.is_empty() || segment_kind == kind::DATAGRAM {
-            network.send(segment_kind, peer, &data);
-            self.capture_segments();
-        }
-        Some(Action::Return(data.len() as i64))
-    }
-
-    /// Adds the network's new segments to the machine's output, from which the simulation delivers them.
-    pub(in crate::supervisor) fn capture_segments(&mut self) {
-        if let Some(network) = self.network.as_mut().filter(|network| !network.output.is_empty()) {
-            self.streams.add_segments(self.clock.now(), std::mem::take(&mut network.output));
-        }
     }
 
     /// Lets the kernel execute a call that no longer blocks, and translates the address that it returns.
@@ -211,15 +160,7 @@ impl Supervisor {
             Sysno::recvmsg => (call.thread.read_words(second).unwrap_or([0])[0] as u64, second + 8),
             // A blocking `connect` to another machine has waited for the answer.
             Sysno::connect if read_address(call, second).is_some() => {
-                let peer = self.threads[call.thread]
-                    .duplicate(descriptor)
-                    .ok()
-                    .and_then(|file| names::read_peer(&file));
-                call.finish(match peer.and_then(|peer| self.get_network().is_established(peer)) {
-                    Some(true) => 0,
-                    Some(false) => -i64::from(libc::EINTR),
-                    None => -i64::from(libc::ECONNREFUSED),
-                });
+                self.finish_connect(call);
                 return Ok(());
             }
             _ => (0, 0),
@@ -258,12 +199,12 @@ fn fail(error: io::Error) -> Action {
     Action::Fail(error.raw_os_error().unwrap_or(libc::EMFILE))
 }
 
-fn is_datagram(socket: &File) -> bool {
+pub(super) fn is_datagram(socket: &File) -> bool {
     names::read_option(socket, libc::SO_TYPE) == libc::SOCK_DGRAM
 }
 
 /// Returns the `sockaddr_in` at this place in the thread's memory, if there is one.
-fn read_address(call: &Call, place: u64) -> Option<SocketAddrV4> {
+pub(super) fn read_address(call: &Call, place: u64) -> Option<SocketAddrV4> {
     let bytes = call.thread.read_words::<1>(place)?[0].to_ne_bytes();
     (bytes[..2] == [libc::AF_INET as u8, 0]).then(|| names::decode_address(&bytes[2..]))
 }
