@@ -149,8 +149,8 @@ def test_a_round_gives_each_callee_a_call_at_the_same_moment() -> None:
     assert len(pairs) > 40
 
 
-@pytest.mark.parametrize("is_at_risk", [False, True])
-def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk: bool, monkeypatch) -> None:
+@pytest.mark.parametrize(("is_at_risk", "sender"), [(False, ""), (True, ""), (True, "n1"), (True, "n2")])
+def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk, sender, monkeypatch) -> None:
     take_turn = FakeMachine.run
 
     def report_risk(machine: FakeMachine, *arguments: Any, **stops: bool) -> Turn:
@@ -158,10 +158,10 @@ def test_power_is_cut_when_data_is_at_risk_and_only_then(is_at_risk: bool, monke
         return turn._replace(has_data_at_risk=is_at_risk and machine.name == "n1" and bool(turn.output))
 
     monkeypatch.setattr(FakeMachine, "run", report_risk)
-    rule = FaultRule((Action("power", duration=MS),), None, "risk")
+    rule = FaultRule((Action("power", duration=MS),), None, "risk", sender=sender)
     run = run_seed(Echo, 1, rule, faults=("power",), duration=2 * SECOND)
     replies = [message.sent for message in run.messages if message.kind == "echo_ok"]
-    assert {fault.nodes for fault in run.faults} == ({("n1",)} if is_at_risk else set())
+    assert {fault.nodes for fault in run.faults} == ({("n1",)} if is_at_risk and sender != "n2" else set())
     assert all(any(abs(fault.begin - time) < MS / 10 for time in replies) for fault in run.faults)
 
 

@@ -111,6 +111,18 @@ class WritesOutside(Crashes):
         super().on_init(message)
 
 
+class IsDenied(Crashes):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.denials.add("a raw socket")
+        super().on_init(message)
+
+
+class LacksFeature(Crashes):
+    def on_init(self, message: Json) -> None:
+        self.machine.caveats.withheld.add("rseq")
+        super().on_init(message)
+
+
 class Hangs(Echo):
     def on_init(self, message: Json) -> None:
         pass
@@ -496,6 +508,8 @@ def test_runs_that_differ_are_reported() -> None:
         (HangsInUnknownCall, 3, "real_time=True"),
         (StartsSlowly, 3, "init_timeout"),
         (WritesOutside, 3, "working directory"),
+        (IsDenied, 3, "what Linux allows: a raw socket"),
+        (LacksFeature, 1, "does not offer rseq"),
     ],
 )
 def test_failure_that_the_simulation_may_cause_is_undecided(

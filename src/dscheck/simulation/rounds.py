@@ -181,7 +181,8 @@ class _RuleRunner:
 
     def handle_risk(self, node: str) -> None:
         """Aim a round at a node whose data is at risk, if that is this rule's cause."""
-        if self._rule.cause == "risk" and self._rounds.now >= self._earliest_crash:
+        rule = self._rule
+        if rule.cause == "risk" and rule.sender in ("", node) and self._rounds.now >= self._earliest_crash:
             self._add_round(node, lag=0)
 
     def _handle_deadline(self, round_count: int) -> None:

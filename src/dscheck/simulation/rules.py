@@ -70,7 +70,7 @@ class FaultRule:
     restarts: int = 32
     """Roughly the most restarts of nodes that it causes in one run."""
     sender: str = ""
-    """If set, only this node's messages cause a round."""
+    """If set, only this node's messages or risks cause a round."""
 
 
 @dataclass(frozen=True, slots=True)

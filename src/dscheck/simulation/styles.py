@@ -14,7 +14,7 @@ They are these fields of a rule and of its *actions*, which are the faults that 
                      node begins to broadcast the most common type of message, as a new leader does. "message"
                      means a message of a rare type, such as a vote. "risk" means that a power loss would tear
                      a write or lose data that was sent. Without a cause, only `interval` counts.
-    sender           only the messages of this node are a cause
+    sender           only this node gives a cause
     interval         it fires after this time at the latest, again and again
     calls            so many calls of clients may be made earlier, to reach that node just before the faults,
                      and as many just after
@@ -159,12 +159,14 @@ def _restart_the_bridge(choices: _Choices) -> Iterator[FaultRule]:
     """Let all quorums share one node, and restart it after its rare messages, such as a vote.
 
     If n1 reaches n0 and n2, but they do not reach each other, only n1's memory keeps both from being elected.
+    And if n0 commits an entry with n1 alone, only n1's disk keeps n2 from being elected without it.
     """
     bridge, partition = choices.draw_bridge()
     yield FaultRule(partition, choices.draw_interval(1, 2))
     restart = choices.draw_actions(CRASHES, duration=_RESTART // 2, nodes=(bridge,))
     interval = choices.draw_interval(1.5, 2.5)
     yield FaultRule(restart, interval, cause="message", lag=_RESTART, restarts=40, sender=bridge)
+    yield replace(choices.draw_power_loss_at_risk(), sender=bridge)
 
 
 def _restart_between_phases(choices: _Choices) -> Iterator[FaultRule]:

@@ -26,6 +26,10 @@ def find_failure_doubt(run: Run, check: RunCheck, host: Host) -> Doubt | None:
     caveats = run.caveats
     if caveats.outside_files:
         return Doubt(describe_outside_files(caveats, host), "make it write to its working directory")
+    if caveats.denials:
+        return Doubt(
+            describe_denials(caveats), "turn that use off, or see whether it also fails in real time"
+        )
     if run.failure and run.failure.kind == "hang":
         remedy = f"see whether it also hangs with {format_option('real_time', 'True')}"
         if caveats.system_calls:
@@ -46,6 +50,10 @@ def describe_outside_files(caveats: Caveats, host: Host) -> str:
     files = join_first(sorted(caveats.outside_files))
     state = "read-only" if host.is_isolated else "shared between nodes and runs"
     return f"the program tried to write {files}, but files outside its own folders are {state}"
+
+
+def describe_denials(caveats: Caveats) -> str:
+    return f"the simulation refused or changed what Linux allows: {join_first(sorted(caveats.denials))}"
 
 
 def _is_only_unavailable(check: RunCheck) -> bool:

@@ -197,6 +197,8 @@ class Simulation(Outcome):
                 "system_calls": sorted(self.caveats.system_calls),
                 "syncs": sorted(self.caveats.syncs),
                 "outside_files": sorted(self.caveats.outside_files),
+                "denials": sorted(self.caveats.denials),
+                "withheld": sorted(self.caveats.withheld),
                 "was_preempted": self.caveats.was_preempted,
             },
             **self.statistics.to_json(),

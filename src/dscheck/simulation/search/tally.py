@@ -32,7 +32,7 @@ from dscheck.common.option_names import format_option
 from dscheck.harness.account import NO_FINAL_READ
 from dscheck.harness.plan import SECOND, get_fault_kind
 from dscheck.simulation.machines.machine import Caveats
-from dscheck.simulation.search.failure_doubts import describe_outside_files
+from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
 from dscheck.simulation.search.series import Parent
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
@@ -159,7 +159,7 @@ class Tally:
         return Account(
             exercised=(runs, *repetitions, *self.statistics.list_exercises()) if self.total else (),
             left_out=tuple(self._list_omissions()),
-            assumptions=(*_list_assumptions(runner), *self._assumptions),
+            assumptions=(*_list_assumptions(runner, self.caveats), *self._assumptions),
             untested=tuple(self._list_doubts(runner)),
             warnings=(*self._list_warnings(runner), *_describe_caveats(self.caveats, runner)),
             allow_vacuous=self._allow_vacuous,
@@ -255,7 +255,7 @@ def _name_runs(seeds: list[int]) -> str:
     return f"{'run' if len(seeds) == 1 else 'runs'} {join_first(list(map(str, seeds)), 5)}"
 
 
-def _list_assumptions(runner: Runner) -> Iterator[str]:
+def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
     if runner.host.is_virtual:  # time is simulated
         yield "threads switch only at system calls"
         if "power" in map(get_fault_kind, runner.setup.settings.faults):
@@ -263,6 +263,8 @@ def _list_assumptions(runner: Runner) -> Iterator[str]:
                 yield "under power, creating, renaming and deleting a file are durable at once"
             else:
                 yield "under power, a deletion or any sync makes all earlier creations and renames durable"
+    if caveats.withheld:
+        yield f"the kernel does not offer {', '.join(sorted(caveats.withheld))}"
     if not runner.host.is_isolated:
         yield "the nodes share no files or sockets (they were not isolated)"
 
@@ -274,6 +276,8 @@ def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:
     if caveats.syncs:
         ways = ", ".join(sorted(caveats.syncs))
         yield f"these ways of syncing are not modelled, so power loses no data after them: {ways}"
+    if caveats.denials:
+        yield describe_denials(caveats)
     if caveats.outside_files:
         yield describe_outside_files(caveats, runner.host)
     if caveats.was_preempted:
