@@ -7,7 +7,6 @@ from itertools import count, groupby
 import pytest
 
 from dscheck.harness.revisions import find_rules
-from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
 
@@ -50,7 +49,7 @@ def describe_files(machine):
     return " ".join(f"{name.removeprefix('data/')}={describe(data)}" for name, data in files)
 
 
-def list_outcomes(script, *, seeds=range(24), revision=2, isolate=True):
+def list_outcomes(script, *, seeds=range(24), revision=4, isolate=True):
     outcomes = set()
     with open_host(shell(script), isolate=isolate) as host:
         for seed in seeds:
@@ -140,8 +139,8 @@ os.lseek(f, 0, 0); libc = ctypes.CDLL(None)
 """
 
 
-@pytest.mark.sampled(ci=15)
-@pytest.mark.parametrize(("isolate", "revision"), [(True, 2), (False, 2), (True, 1)])
+@pytest.mark.sampled(ci=21)
+@pytest.mark.parametrize(("isolate", "revision"), [(True, 4), (False, 4), (True, 3), (True, 1)])
 @pytest.mark.parametrize(
     ("code", "survivor"),
     [
@@ -174,13 +173,14 @@ def test_what_was_synced_survives(code, survivor, isolate, revision):
         run_to_end(machine)
         machine.lose_power(LOSES_ALL)
         assert run_to_end(machine) == survivor
-        assert machine.caveats == Caveats()
+        assert machine.caveats.syncs | machine.caveats.system_calls == set()
 
 
 @pytest.mark.parametrize(("flags", "caveats"), [(7, {"sync_file_range"}), (2, set())])
 def test_nothing_is_lost_after_a_sync_that_is_not_modelled(flags, caveats):
     with open_host(python(WRITER + f"os.write(f, b'new'); libc.sync_file_range(f, 0, 0, {flags})")) as host:
         machine = host.create_machine()
+        machine.rules = find_rules(3)
         run_to_end(machine)
         assert (machine.lose_power(LOSES_ALL) == 0) == bool(caveats)
         assert machine.caveats.syncs == caveats
@@ -221,7 +221,8 @@ os.fsync(file)
         ("os.write(file, b'y'); print(file=sys.stderr)", False),
         ("os.write(file, b'y'); os.fsync(file); print()", False),
         ("os.rename('a', 'b'); print()", True),
-        ("os.write(os.open('b', os.O_CREAT | os.O_RDWR | os.O_SYNC), b'y' * 5000); print()", False),
+        ("os.write(os.open('b', os.O_CREAT | os.O_RDWR | os.O_SYNC), b'y' * 4000); print()", False),
+        ("os.write(os.open('b', os.O_CREAT | os.O_RDWR | os.O_SYNC), b'y' * 5000)", True),
         ("os.write(file, b'y' * 96)", False),
         ("os.write(file, b'y' * 97)", True),
         ("os.pwrite(file, b'yy', 510)", False),

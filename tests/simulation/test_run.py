@@ -86,7 +86,7 @@ def test_a_correct_program_passes_and_repeats_under_all_faults() -> None:
                 known = 1 if program is machine.programs[0] else 2
                 assert first[:known] == ["init", "topology"][: min(known, len(first))]
                 assert all(list(message) == ["id", "src", "dest", "body"] for message in program.received)
-    assert (struck, len(digests)) == (set(FAULT_KINDS), 30)
+    assert (struck, len(digests)) == (set(FAULT_KINDS) - {"disk-error"}, 30)  # the program has no files
 
 
 @pytest.mark.parametrize(

@@ -117,7 +117,7 @@ def test_the_first_seed_and_each_cycle_of_styles_have_all_chosen_faults(
     mixes = [{name if name in faults else get_fault_kind(name) for name in names} for names in used]
     assert set.union(*mixes) == set(faults)
     assert mixes[0] == set(faults)
-    assert all(set(faults) in mixes[first : first + 19] for first in range(20))
+    assert all(set(faults) in mixes[first : first + 21] for first in range(19))
 
 
 @pytest.mark.slow

@@ -62,7 +62,7 @@ def test_the_listed_bugs_are_those_of_the_programs(language: str, files: str) ->
 
 def test_the_bugs_cover_all_workloads_and_faults() -> None:
     assert {setup.workload for setup in BUGS.values()} == set(WORKLOADS)
-    assert {fault for setup in BUGS.values() for fault in setup.faults} == set(FAULT_KINDS)
+    assert {fault for setup in BUGS.values() for fault in setup.faults} == set(FAULT_KINDS) - {"disk-error"}
 
 
 @pytest.mark.exhaustive

@@ -85,6 +85,7 @@ impl Supervisor {
         fields.set_item("was_preempted", caveats.was_preempted)?;
         fields.set_item("denials", caveats.denials)?;
         fields.set_item("withheld", caveats.withheld)?;
+        fields.set_item("spared_files", caveats.spared_files)?;
         Ok(fields)
     }
 

@@ -44,9 +44,10 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use crate::util::random::Random;
+use calls::disk_errors::DiskErrors;
 use calls::timers::Timer;
 use clock::Clock;
-use disk::Disk;
+use disk::{Disk, SparedFiles};
 use network::Network;
 pub use rules::Rules;
 use scheduler::Schedule;
@@ -70,6 +71,7 @@ pub struct Caveats {
     pub denials: BTreeSet<String>,
     /// The features that it reported as absent, as some real kernels do too; see `withhold`.
     pub withheld: BTreeSet<String>,
+    pub spared_files: SparedFiles,
 }
 
 /// The state of one simulated machine. The modules above add their own methods to it.
@@ -79,6 +81,7 @@ pub struct Supervisor {
     rules: Rules,
     clock: Clock,
     disk: Disk,
+    disk_errors: DiskErrors,
     watchdog: Watchdog,
     pub caveats: Caveats,
     streams: Streams,
@@ -124,6 +127,7 @@ impl Supervisor {
             rules: Rules::default(),
             clock: Clock::new()?,
             disk: Disk::new(folders),
+            disk_errors: DiskErrors::default(),
             watchdog: Watchdog::start(),
             caveats: Caveats::default(),
             streams: Streams::new()?,
@@ -196,6 +200,7 @@ impl Supervisor {
         self.timers.clear();
         self.early_threads.clear();
         tracee::reap_all();
+        self.disk.evict_failed_blocks();
         if let Some(network) = &mut self.network {
             network.forget_connections();
         }
@@ -203,7 +208,7 @@ impl Supervisor {
 
     /// Makes all files durable as they are.
     pub fn sync_disk(&mut self) -> io::Result<()> {
-        let sync = self.disk.begin_sync(&self.disk.list_paths())?;
+        let sync = self.disk.begin_sync_of_all()?;
         self.disk.end_sync(sync);
         Ok(())
     }
@@ -212,6 +217,6 @@ impl Supervisor {
     /// and names that this affects.
     pub fn lose_power(&mut self, seed: u64) -> io::Result<usize> {
         self.kill();
-        self.disk.lose_power(seed)
+        self.disk.lose_power(seed, &mut self.caveats.spared_files)
     }
 }

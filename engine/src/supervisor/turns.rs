@@ -8,9 +8,10 @@
 //!
 //! ```text
 //! request  TAG, stop_at_output (1), stop_at_file_change (1), stop_at_tearable_write (1),
+//!          the percentages of writes (1) and syncs (1) that fail,
 //!          now (8), until (8), clock_offset (8), input
 //! reply    TAG, time (8), wake time (8), exit status (8), has changed a file (1), has renamed one (1),
-//!          has data at risk (1), has caveats (1),
+//!          has data at risk (1), has caveats (1), the size (2) and the text of a disk error,
 //!          and for each write: is to the log (1), time (8), size (8), data
 //! ```
 //!
@@ -42,6 +43,8 @@ struct Request<'a> {
     stop_at_output: bool,
     stop_at_file_change: bool,
     stop_at_tearable_write: bool,
+    /// The percentages of the writes and of the syncs that fail.
+    disk_errors: [u8; 2],
     input: &'a [u8],
 }
 
@@ -51,6 +54,7 @@ impl Request<'_> {
         let [TAG, stop_at_output, stop_at_file_change, stop_at_tearable_write, rest @ ..] = message else {
             return None;
         };
+        let (disk_errors, rest) = rest.split_first_chunk()?;
         let (now, rest) = rest.split_first_chunk()?;
         let (until, rest) = rest.split_first_chunk()?;
         let (clock_offset, input) = rest.split_first_chunk()?;
@@ -61,6 +65,7 @@ impl Request<'_> {
             stop_at_output: *stop_at_output != 0,
             stop_at_file_change: *stop_at_file_change != 0,
             stop_at_tearable_write: *stop_at_tearable_write != 0,
+            disk_errors: *disk_errors,
             input,
         })
     }
@@ -101,6 +106,7 @@ impl Supervisor {
         self.streams.begin_turn(input, request.stop_at_output);
         self.stop_at_file_change = request.stop_at_file_change;
         self.stop_at_tearable_write = request.stop_at_tearable_write;
+        [self.disk_errors.write_percentage, self.disk_errors.sync_percentage] = request.disk_errors;
         self.schedule.begin_turn(request.now); // seeds the random scheduling of threads
         self.run_threads(request.until)
     }
@@ -114,6 +120,9 @@ impl Supervisor {
         reply.push(std::mem::take(&mut self.has_renamed_file).into());
         reply.push(std::mem::take(&mut self.has_data_at_risk).into());
         reply.push((self.caveats != Caveats::default()).into());
+        let disk_error = std::mem::take(&mut self.disk_errors.description);
+        reply.extend((disk_error.len() as u16).to_le_bytes());
+        reply.extend(disk_error.bytes());
         let (output, log) = self.streams.take_chunks();
         for (is_log, chunks) in [(false, output), (true, log)] {
             for (time, data) in chunks {

@@ -7,6 +7,7 @@ nemesis calls `SimulatedNodes.prepare`, and stays in the returned context until 
     kill n0                ends n0's processes                               starts n0 again
     pause n0               stops giving n0 time to run                       lets it run again
     clock n0, +2 s         moves n0's wall clock ahead                       moves it back
+    disk-error n0          lets writes or syncs of n0 fail                   restarts n0, if one has failed
     partition n0           adds a loss of 100% to the links to and from n0   removes that
 
 Any faults may overlap. A fault has *struck* once it has affected a message or a running program.
@@ -42,13 +43,14 @@ from dscheck.harness.environment import Fault, Nodes
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
 from dscheck.harness.plan import SECOND, FaultStep
+from dscheck.simulation.disk_errors import DiskFault, describe_disk_errors
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import MAX_DELAY, LinkFault, Packet
 from dscheck.simulation.nodes import Node, Watch
-from dscheck.simulation.settings import LINK_PARTITION, NETWORK_FAULTS
+from dscheck.simulation.settings import DISK_ERROR, LINK_PARTITION, NETWORK_FAULTS
 from dscheck.simulation.world import World
 
-VIRTUAL_FAULTS: Final = ("clock", "power")
+VIRTUAL_FAULTS: Final = ("clock", "power", DISK_ERROR)
 """The kinds of faults that need simulated time. A run whose nodes run in real time skips them."""
 _TRIGGER_WORDS: Final = {
     "reply": ("answered", "call"),
@@ -118,7 +120,15 @@ class SimulatedNodes(Nodes):
         if step.kind == "clock":
             direction = "ahead" if step.amount > 0 else "back"
             fault.detail += f" {direction} by {format_duration(abs(step.amount) / SECOND)}"
-        injectors = {"kill": self._kill, "power": self._kill, "pause": self._pause, "clock": self._skew_clock}
+        if step.kind == DISK_ERROR:
+            fault.detail += f" at {describe_disk_errors(step)}"
+        injectors = {
+            "kill": self._kill,
+            "power": self._kill,
+            "pause": self._pause,
+            "clock": self._skew_clock,
+            DISK_ERROR: self._fail_disk,
+        }
         if step.kind not in injectors:
             raise DscheckError(f"the fault {step.kind} has no effect: add one in SimulatedNodes.prepare")
         inject = injectors[step.kind]
@@ -136,6 +146,11 @@ class SimulatedNodes(Nodes):
         fault.has_struck |= node.kill(loses_power=step.kind == "power")
         self._world.handle_kill(node.name)
         return node.start
+
+    def _fail_disk(self, step: FaultStep, fault: Fault, node: Node) -> _Heal:
+        disk_fault = DiskFault(step, fault, kill=partial(self._kill, step, fault, node))
+        node.disk_faults.append(disk_fault)
+        return partial(node.end_disk_fault, disk_fault)
 
     def _pause(self, _: FaultStep, fault: Fault, node: Node) -> _Heal:
         node.pause()

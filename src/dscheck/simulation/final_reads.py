@@ -21,7 +21,7 @@ from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import History
 from dscheck.simulation.levels import choose_levels
-from dscheck.simulation.settings import CRASHES
+from dscheck.simulation.settings import RESTARTS
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
@@ -52,7 +52,7 @@ def must_be_durable(run: Run, workload_factory: WorkloadFactory, levels: Sequenc
     write: the nodes did not recover (`recovery_doubts`); the workload is a user's, whose final read may be
     partial; or the nodes use a weak service, which may return stale values indefinitely.
     """
-    has_crash = any(fault.has_struck and fault.kind in CRASHES for fault in run.faults)
+    has_crash = any(fault.has_struck and fault.kind in RESTARTS for fault in run.faults)
     if not has_crash or run.recovery_doubts or workload_factory.source not in WORKLOADS:
         return False
     if any(map(needs_real_time, levels)):

@@ -25,10 +25,11 @@ from typing import Any, ClassVar, Final
 from dscheck.common.formatting import format_duration
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MICROSECOND, MILLISECOND, SECOND, Trigger, get_fault_kind
+from dscheck.simulation.disk_errors import DiskFault
 from dscheck.simulation.envelopes import SETUP_CLIENT, is_client, parse_envelope
 from dscheck.simulation.events import EventQueue, RandomStream
 from dscheck.simulation.limits import OutputMeter
-from dscheck.simulation.machines.machine import Chunk, Machine, Turn
+from dscheck.simulation.machines.machine import NO_ERRORS, Chunk, Machine, Turn
 from dscheck.simulation.network import Network, Packet
 from dscheck.simulation.node_setup import NodeSetup, Pauses, quote_line
 from dscheck.simulation.services import SERVICE_NAMES
@@ -85,6 +86,8 @@ class Process:
     lookahead: int = _MIN_LOOKAHEAD
     """How far its last turn was allowed to run ahead."""
     has_exited: bool = False
+    disk_fault: DiskFault | None = None
+    """The fault that gave it its last disk error. It may then exit, and is restarted when that fault ends."""
 
 
 class Node:
@@ -134,6 +137,8 @@ class Node:
         """The active pauses. They count as having taken effect once the node misses a turn."""
         self.clock_faults: list[Fault] = []
         """The active faults of its clock. They count as having taken effect once the node takes a turn."""
+        self.disk_faults: list[DiskFault] = []
+        """The active faults of its disk. The last one decides which calls fail."""
         self.last_output = 0
         """The time of its last message."""
         self.ignored_requests = 0
@@ -182,6 +187,14 @@ class Node:
         if self._process and not self._pauses.active:
             self.machine.set_paused(False)
             self._request_turn(self._process, self._events.now)
+
+    def end_disk_fault(self, fault: DiskFault) -> None:
+        """Let the disk work again, and restart the program if the fault has hit it."""
+        self.disk_faults.remove(fault)
+        if self._process and self._process.disk_fault is fault:
+            fault.stop_node()
+        if fault.has_stopped_node:
+            self.start()
 
     def receive(self, packet: Packet) -> None:
         """Queue a message for the next turn, hold it until the setup has ended, or discard it."""
@@ -256,6 +269,9 @@ class Node:
             until = min(until, max(self.fault_times[0], now + _MIN_LOOKAHEAD))
         # If a fault waits for an event, the turn ends at such an event, so that the fault can follow at once.
         watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
+        # A program could not tell that its setup has failed, except by a reply that counts as a wrong one.
+        disk_fault = self.disk_faults[-1] if self.disk_faults and self.is_ready else None
+        self.machine.error_rates = disk_fault.rates if disk_fault else NO_ERRORS
         turn = self.machine.run(
             now, until, data, stop_at_output=bool(self.watches), stop_at_file_change=watches_files
         )
@@ -271,12 +287,23 @@ class Node:
             self._fire_watches(turn.time, "rename")
         if turn.has_data_at_risk and self._reports_risk and self.is_ready:
             self._surroundings.on_data_at_risk(self.name)
+        if disk_fault and turn.disk_error:
+            process.disk_fault = disk_fault
+            disk_fault.note_error(self.name, turn.disk_error)
+            self._surroundings.disk_events.append(DiskEvent(turn.time, self.name, "error"))
         if turn.exit_status is not None:
             process.has_exited = True
-            text = f"{self.name} {_describe_exit(turn.exit_status)}"
-            self._events.fail_at(turn.time, Failure("exit", self.name, text))
+            if process.disk_fault:
+                self._events.schedule(turn.time, self._stop_after_disk_error, process)
+            else:
+                text = f"{self.name} {_describe_exit(turn.exit_status)}"
+                self._events.fail_at(turn.time, Failure("exit", self.name, text))
         elif turn.wake_time is not None:
             self._request_turn(process, turn.wake_time)
+
+    def _stop_after_disk_error(self, process: Process) -> None:
+        if process is self._process and process.disk_fault:
+            process.disk_fault.stop_node()
 
     def _choose_lookahead(self, last: int) -> int:
         """Return how far the next turn may run ahead. `last` is the previous value, or 0 if there is input.

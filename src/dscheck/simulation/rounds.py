@@ -43,14 +43,16 @@ from typing import Final
 from dscheck.harness.nemesis import Injection, Nemesis
 from dscheck.harness.partitions import PARTITIONS
 from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, get_fault_kind
+from dscheck.simulation.disk_errors import FAILING_CALLS
 from dscheck.simulation.events import draw_log_uniform
 from dscheck.simulation.faults import list_nodes_to_stop
 from dscheck.simulation.rules import Action, OpenPlan
 from dscheck.simulation.settings import (
-    CRASHES,
+    DISK_ERROR,
     LINK_PARTITION,
     MESSAGE_FAULTS,
     NODE_FAULTS,
+    RESTARTS,
     count_needed_nodes,
 )
 from dscheck.simulation.trace import Message
@@ -213,7 +215,7 @@ class _RuleRunner:
         steps = [
             self._draw_step(action, time, target)
             for action in self._rule.actions
-            if get_fault_kind(action.fault) not in CRASHES or time >= self._earliest_crash
+            if get_fault_kind(action.fault) not in RESTARTS or time >= self._earliest_crash
         ]
         # In a replay, a fault begins before another that ends at the same time. To get the same order here,
         # the new faults are scheduled before the ends of the old ones.
@@ -223,7 +225,7 @@ class _RuleRunner:
         self._injections = injections
         self._round_count += 1
         self._earliest_cause = time + _MIN_ROUND
-        if restarts := sum(len(step.nodes) for step in steps if step.kind in CRASHES):
+        if restarts := sum(len(step.nodes) for step in steps if step.kind in RESTARTS):
             self._postpone_next_crash(time, restarts)
         if self._rule.interval:
             deadline = self._earliest_cause + int(rng.uniform(0.5, 1) * self._rule.interval)
@@ -260,9 +262,12 @@ class _RuleRunner:
         return self._add_duration(replace(step, time=time), action)
 
     def _add_amount(self, step: FaultStep, action: Action, *, is_varied: bool) -> FaultStep:
-        """Draw the offset of a clock, or the percentage and the kind of the messages that are affected."""
+        """Draw the offset of a clock, or the percentage and the kind of the affected messages or calls."""
         if step.kind == "clock":
             return replace(step, amount=self._draw_offset(step))
+        if step.kind == DISK_ERROR:
+            [only] = self._rng.choices(FAILING_CALLS, weights=(1, 2))
+            return replace(step, amount=self._rng.choice(action.amounts), only=only)
         if step.kind not in MESSAGE_FAULTS:
             return step
         amount, counts = self._rng.choice(action.amounts), self._rounds.traffic.between_nodes
@@ -295,7 +300,7 @@ class _RuleRunner:
         duration = max(0, self._world.settings.duration - step.time)
         if action.duration or step.trigger != "time":
             longest = action.duration or self._rule.interval or duration
-            least_share = 0.1 if step.kind in CRASHES else 0.4
+            least_share = 0.1 if step.kind in RESTARTS else 0.4
             duration = min(duration, int(draw_log_uniform(least_share, 1, self._rng) * longest))
         return replace(step, duration=duration)
 
@@ -313,7 +318,7 @@ class _RuleRunner:
             return tuple(rng.sample(nodes, 2))
         if fault == "partition":
             return nodes[: rng.randint(1, len(names) // 2)]
-        # `NODE_FAULTS` are plain pause, clock, kill and power. The others list all nodes, the target first:
+        # `NODE_FAULTS` are plain ones, such as pause and kill. The others list all nodes, the target first:
         # faults of messages, and variants such as `kill:leader`, which choose their nodes when they begin.
         if fault not in NODE_FAULTS:
             return nodes

@@ -36,7 +36,7 @@ class Action:
     A trigger is an event on a node: it replies to a client, sends a message, or changes a file.
     """
     amounts: tuple[int, ...] = (10, 30, 60, 90)
-    """For a fault of messages, the percentages that it may affect."""
+    """For a fault of messages, the percentages that it may affect; for `disk-error`, those of the calls."""
     nodes: tuple[str, ...] = ()
     """The nodes that it always hits. If empty, they depend on the round's target."""
 

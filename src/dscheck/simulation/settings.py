@@ -34,7 +34,10 @@ DEFAULT_CLIENTS_PER_NODE: Final = 10
 MESSAGE_FAULTS: Final = ("drop", "delay", "duplicate")
 NETWORK_FAULTS: Final = ("partition", *MESSAGE_FAULTS)
 CRASHES: Final = ("kill", "power")
-NODE_FAULTS: Final = ("pause", "clock", *CRASHES)
+DISK_ERROR: Final = "disk-error"
+RESTARTS: Final = (*CRASHES, DISK_ERROR)
+"""The faults after which a node starts again, with only its files."""
+NODE_FAULTS: Final = ("pause", "clock", *RESTARTS)
 FAULT_KINDS: Final = (*NETWORK_FAULTS, *NODE_FAULTS)
 LINK_PARTITION: Final = "partition:link"
 """Cuts the links between two halves of the nodes that the fault's step lists. Most such steps list two."""

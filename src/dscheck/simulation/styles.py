@@ -1,4 +1,4 @@
-"""The *styles* of runs: ten combinations of load and fault rules, which the seeds take in turn.
+"""The *styles* of runs: eleven combinations of load and fault rules, which the seeds take in turn.
 
 A deep bug needs several conditions at once, and one fault may hide the effect of another, as a restart
 repairs a node's state. So runs that draw everything independently find much less. Each style instead aims at
@@ -27,7 +27,7 @@ They are these fields of a rule and of its *actions*, which are the faults that 
     amounts          the percentages of messages that an action may affect
 
 The *kind* of a fault is its name without a suffix: `partition` for `partition:link`. `CRASHES` are the kinds
-`kill` and `power`, after which the node restarts. `NODE_FAULTS` are those, `pause` and `clock`.
+`kill` and `power`, after which the node restarts.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ from dscheck.simulation.events import draw_log_uniform
 from dscheck.simulation.rules import Action, FaultRule
 from dscheck.simulation.settings import (
     CRASHES,
+    DISK_ERROR,
     FAULT_KINDS,
     LINK_PARTITION,
     MESSAGE_FAULTS,
-    NODE_FAULTS,
     Settings,
 )
 
@@ -105,6 +105,15 @@ class _Choices:
         It never fires for a program that syncs before it sends, and whose writes stay within one block.
         """
         return FaultRule(self.draw_actions(["power"], duration=_RESTART), None, cause="risk", restarts=24)
+
+    def draw_disk_errors(self) -> FaultRule:
+        """Return the rule that fails writes or syncs for a short time, while calls arrive.
+
+        A later write to the same block repairs a failed sync. So the restart must come soon after the error.
+        """
+        fields: dict[str, Any] = {"variety": 0.35, "trigger_share": 0.3, "amounts": (0, 30, 60, 100)}
+        errors = self.draw_actions([DISK_ERROR], duration=10 * _RESTART, **fields)
+        return FaultRule(errors, self.draw_interval(0.25, 1.2), calls=2, restarts=24)
 
     def draw_final_restart(self) -> FaultRule:
         """Return the rule that restarts all nodes just before the last call.
@@ -208,10 +217,16 @@ def _contend(choices: _Choices) -> Iterator[FaultRule]:
     yield FaultRule(choices.draw_actions(["delay"], amounts=(10, 30, 30)), choices.draw_interval(0.5, 2))
 
 
+def _fail_disks(choices: _Choices) -> Iterator[FaultRule]:
+    """Fail writes and syncs, in half of the runs while a partition makes the other nodes more important."""
+    yield choices.draw_disk_errors()
+    yield FaultRule(choices.draw_actions(["partition"], chance=0.5), choices.draw_interval(1, 3))
+
+
 def _mix(choices: _Choices) -> Iterator[FaultRule]:
     """Combine any faults, mostly after rare messages."""
     rng = choices.rng
-    for kind in ("partition", *NODE_FAULTS):
+    for kind in ("partition", "pause", "clock", *CRASHES):
         interval = choices.draw_interval(0.7, 4)
         duration = rng.choice((None, interval, _RESTART if kind in CRASHES else interval // 4))
         actions = choices.draw_actions([kind], chance=0.45, duration=duration, variety=0.4, trigger_share=0.2)
@@ -219,6 +234,7 @@ def _mix(choices: _Choices) -> Iterator[FaultRule]:
         yield FaultRule(actions, interval, cause="message", lag=lag, calls=2, restarts=12)
     yield from choices.draw_message_faults(0.3)
     yield choices.draw_power_loss_at_risk()
+    yield choices.draw_disk_errors()
 
 
 class Style(NamedTuple):
@@ -245,6 +261,7 @@ _STYLES: Final = (
     Style(_change_leaders, _OUTAGES, length=3, calls=0.8, keys=(8,), nodes=2),
     Style(_contend, FAULT_KINDS, length=1.5, calls=2, keys=(2, 3)),
     Style(_crash_during_work, CRASHES, length=0.5, calls=1.5),
+    Style(_fail_disks, (DISK_ERROR,), length=0.5, calls=1.5),
     Style(_pause_phases, ("pause",), length=3, calls=1.5, nodes=2),
     Style(_overlap_leaders, (*_OUTAGES, "clock"), length=2, calls=2, keys=(1, 1, 2), nodes=2),
     Style(_interrupt_phases, _OUTAGES, length=2, keys=(3, 8), nodes=2),

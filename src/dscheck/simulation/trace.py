@@ -50,7 +50,7 @@ class DiskEvent(NamedTuple):
     time: int
     node: str
     kind: str
-    """`write`, `rename`, or `lost data` if a power loss has discarded something that was not synced."""
+    """`write`, `rename`, an injected `error`, or `lost data` if a power loss has discarded something."""
 
 
 class Failure(NamedTuple):

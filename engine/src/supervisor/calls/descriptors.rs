@@ -62,13 +62,6 @@ impl Supervisor {
             self.has_data_at_risk |= self.streams.is_output(&metadata) && self.disk.has_unsynced_change();
             return Ok(Action::Return(size));
         }
-        // These flags make a write durable at once. The simulated disk then treats the whole file as one that
-        // loses nothing in a power loss.
-        if call.number == Sysno::pwritev2
-            && call.arguments[5] as i32 & (libc::RWF_SYNC | libc::RWF_DSYNC) != 0
-        {
-            self.disk.set_write_through(&metadata);
-        }
         // `send` takes data that goes to the simulated network, and returns `None` for other sockets.
         if let Some(action) = metadata.file_type().is_socket().then(|| self.send(call, &file)).flatten() {
             return Ok(action);

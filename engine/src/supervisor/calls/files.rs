@@ -1,11 +1,11 @@
-//! Opening, changing and locking files. `file_names` has renames and deletions, and `file_syncs` has `fsync`.
+//! Opening, mapping and locking files. The other calls are in `file_writes`, `file_names` and `file_syncs`.
 //!
 //! The kernel executes these calls on real files. The supervisor reports each change to the `Disk`, which
 //! keeps what a power loss could undo:
 //!
 //! ```text
 //! open("log", O_CREAT)   Disk::track copies the file, and Disk::record notes its creation
-//! write(...)             Disk::note_write notes which blocks have changed
+//! truncate(...)          Disk::note_resize adds the new length to the journal
 //! ```
 //!
 //! The *disk* is the node's own folders. Each change is also a *crash point*: the simulation may end the
@@ -34,6 +34,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::file_names::Name;
+use super::file_writes::{BEFORE_RANGES, SYNCHRONOUS};
 use super::time::{TIMESPEC, split_time};
 use crate::supervisor::clock::MILLISECOND;
 use crate::supervisor::disk::{Change, identify};
@@ -82,10 +83,9 @@ impl Supervisor {
             // A file without any name, such as a `memfd`, does not outlast the program, and is not reported.
             self.note_outside_file(&path);
         }
-        // A *write-through* file loses nothing at a power loss. `O_SYNC` includes the bit `O_DSYNC`. Direct
-        // writes count too, because they are durable on a disk without a volatile cache.
-        if flags & (libc::O_DSYNC | libc::O_DIRECT) != 0 {
-            self.disk.set_write_through(&metadata);
+        self.disk.note_descriptor(&metadata, (self.threads[call.thread].process.0, descriptor as i32));
+        if flags & SYNCHRONOUS != 0 && !self.rules.syncs_ranges {
+            self.disk.set_write_through(&metadata, BEFORE_RANGES);
         }
         if metadata.is_file() && metadata.len() == 0 {
             self.note_change(&file); // it is new or truncated
@@ -102,59 +102,11 @@ impl Supervisor {
         }
     }
 
-    /// Executes a call that changes the file in its first argument.
-    pub(super) fn modify_file(&mut self, call: &Call) -> io::Result<Action> {
-        let Ok(file) = self.threads[call.thread].duplicate(call.arguments[0]) else {
-            return Ok(Action::Execute);
-        };
-        let Ok(count) = u64::try_from(self.execute(call)?) else { return Ok(Action::Done) };
-        let metadata = file.metadata()?;
-        if matches!(call.number, Sysno::ftruncate | Sysno::fallocate) {
-            self.disk.note_resize(&os::link_to(&file), &metadata);
-        } else {
-            // Find where the written bytes end. A positional write has its start as an argument. Any other
-            // write leaves the file's offset at their end.
-            let offset = call.arguments[3]; // for `pwritev2`, -1 is the file's own offset
-            let end = match call.number {
-                Sysno::pwrite64 | Sysno::pwritev | Sysno::pwritev2 if offset != u64::MAX => {
-                    Some(offset + count)
-                }
-                _ => os::seek(&file, 0, libc::SEEK_CUR),
-            };
-            let bytes = end.map(|end| end.saturating_sub(count)..end);
-            // The turn may end here, so that the simulation can cut the power before the write is synced.
-            if bytes.as_ref().is_some_and(|bytes| self.disk.can_tear(&metadata, bytes)) {
-                self.has_data_at_risk = true;
-                self.streams.must_end_turn |= self.stop_at_tearable_write;
-            }
-            self.disk.note_write(&metadata, bytes);
-        }
-        self.note_change(&file);
-        Ok(Action::Done)
-    }
-
-    /// Notes that the kernel is about to copy data to the file with this descriptor. The range `None` means
-    /// that any of its bytes may change.
-    pub(super) fn note_copy(&mut self, call: &Call, descriptor: u64) {
-        if let Ok(metadata) = self.threads[call.thread].duplicate(descriptor).and_then(|file| file.metadata())
-        {
-            self.disk.note_write(&metadata, None);
-        }
-    }
-
-    pub(super) fn copy_range(&mut self, call: &Call) -> io::Result<Action> {
-        self.note_copy(call, call.arguments[2]);
-        if self.execute(call)? >= 0 {
-            self.note_crash_point();
-        }
-        Ok(Action::Done)
-    }
-
     /// Handles a shared `mmap`, after which a file can change without a system call. Even a read-only mapping
     /// can become writable later.
     pub(super) fn map_file(&mut self, call: &Call) -> io::Result<Action> {
         if let Ok(file) = self.threads[call.thread].duplicate(call.arguments[4]) {
-            self.disk.note_mapping(&file.metadata()?);
+            self.disk.note_mapping(&file.metadata()?, call.arguments[2] as i32 != libc::PROT_READ);
         }
         Ok(Action::Execute)
     }
@@ -178,7 +130,7 @@ impl Supervisor {
     }
 
     /// Notes a change of a file's content, and gives the file the virtual time as its modification time.
-    fn note_change(&mut self, file: &File) {
+    pub(super) fn note_change(&mut self, file: &File) {
         self.note_crash_point();
         // With the kernel's real time, a new file would look years old to the program. An isolated node can
         // write only files of its own. Any other node may write the user's files, whose times must stay real.

@@ -22,8 +22,10 @@
 
 mod connections;
 mod descriptors;
+pub mod disk_errors;
 mod file_names;
 mod file_syncs;
+mod file_writes;
 mod files;
 mod futex;
 mod host;
@@ -103,7 +105,7 @@ impl Supervisor {
             open | openat | creat => self.open(call)?,
             mmap => self.map_file(call)?,
             fsync | fdatasync | msync | sync | syncfs => self.sync(call)?,
-            sync_file_range => self.sync_range(call),
+            sync_file_range => self.sync_range(call)?,
             io_submit => self.allow_unmodelled_sync(call),
             flock | fcntl => self.lock(call)?,
             pwrite64 | pwritev | ftruncate | fallocate => self.modify_file(call)?,
@@ -177,10 +179,7 @@ impl Supervisor {
         let has_expired = deadline <= self.clock.now();
         let action = match event {
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
-            Event::Sync(sync) if has_expired => {
-                self.disk.end_sync(sync);
-                Action::Return(0)
-            }
+            Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
             Event::Retry if has_expired || is_interrupted => Action::Done,
             // With a signal pending, the kernel returns at once, and knows whether to restart the call.
             Event::Descriptors(files) if is_ready || is_interrupted => {

@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 
@@ -55,6 +56,42 @@ impl Content {
         let block = old.filter(|old| old[..] == *data).map_or_else(|| Rc::from(&*data), Rc::clone);
         self.blocks.insert(index, block);
         Ok(())
+    }
+
+    /// Returns `None` for a hole.
+    pub fn block(&self, index: u64) -> Option<&Rc<[u8]>> {
+        self.blocks.get(&index)
+    }
+
+    /// Returns the blocks with these indices that are not holes.
+    pub fn list_blocks(&self, indices: Range<u64>) -> impl Iterator<Item = (u64, &Rc<[u8]>)> {
+        self.blocks.range(indices).map(|(&index, data)| (index, data))
+    }
+
+    /// Appends zeros if the content is shorter than `length`.
+    pub fn extend_to(&mut self, length: u64) {
+        let last = self.length / BLOCK;
+        self.length = self.length.max(length);
+        self.fit_block(last);
+    }
+
+    /// Takes a block or a hole from `source`. The block must begin before this content ends.
+    pub fn copy_block(&mut self, source: &Content, index: u64) {
+        match source.block(index) {
+            Some(data) => self.blocks.insert(index, data.clone()),
+            None => self.blocks.remove(&index),
+        };
+        self.fit_block(index);
+    }
+
+    /// Pads or cuts a block to the size that follows from `length`.
+    fn fit_block(&mut self, index: u64) {
+        let size = BLOCK.min(self.length - index * BLOCK) as usize;
+        if let Some(block) = self.blocks.get_mut(&index).filter(|block| block.len() != size) {
+            let mut data = block.to_vec();
+            data.resize(size, 0);
+            *block = data.into();
+        }
     }
 
     /// Replaces the content of a file by this one.

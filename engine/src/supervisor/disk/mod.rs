@@ -24,9 +24,11 @@
 //! ```
 //!
 //! A *snapshot* is a file's content at one moment. To *commit* a snapshot or an entry of the journal is to
-//! make it durable. A file is *followed* if it is in `Disk::files`, and *write-through* if it loses no data.
+//! make it durable. A file is *followed* if it is in `Disk::files`, and *write-through* if it loses no data
+//! because the model cannot follow its changes. `failed_syncs` has the effects of the fault `disk-error`.
 
 mod content;
+mod failed_syncs;
 mod power_loss;
 mod versions;
 
@@ -39,16 +41,26 @@ use std::path::{Path, PathBuf};
 
 use super::Rules;
 use content::{BLOCK, SECTOR};
-use versions::{SharedVersions, Snapshot, Versions};
+use failed_syncs::{ErrorReport, SyncError};
+pub use power_loss::SparedFiles;
+pub use versions::ALL_BYTES;
+use versions::{Scope, SharedVersions, Snapshot, Versions};
 
 /// Older changes are committed without a sync, as a real journal's are after some seconds.
 const MAX_JOURNAL_LENGTH: usize = 100;
+const UNREADABLE: &str = "the supervisor cannot read the file";
 
 /// The device and the inode.
 type FileId = (u64, u64);
 
 pub fn identify(metadata: &Metadata) -> FileId {
     (metadata.dev(), metadata.ino())
+}
+
+/// Returns a file's name for a report: relative to the node's working directory, if it is in there.
+pub fn name_file(path: &Path) -> String {
+    let folder = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(folder).unwrap_or(path).to_string_lossy().into_owned()
 }
 
 /// An entry of the journal. Its paths are absolute, and lead through no symbolic link.
@@ -76,6 +88,9 @@ pub struct PendingSync {
     /// The journal is committed up to this sequence number.
     sequence: u64,
     snapshots: Vec<Snapshot>,
+    /// What the call returns, unless there is an `error`.
+    pub result: i64,
+    pub error: Option<ErrorReport>,
 }
 
 #[derive(Default)]
@@ -84,8 +99,12 @@ pub struct Disk {
     folders: Vec<PathBuf>,
     /// The files that the program has opened for writing since the last power loss. All others are durable.
     files: HashMap<FileId, SharedVersions>,
-    /// The files that lose nothing, such as those opened with `O_SYNC`.
+    /// The files that lose nothing. Before the rule `syncs_ranges`, any synchronous descriptor had that effect.
     write_through: HashSet<FileId>,
+    /// Why the model keeps data of a file that a real power loss might take.
+    spared: HashMap<FileId, &'static str>,
+    /// The files whose syncs have failed since the program's start.
+    sync_errors: HashMap<FileId, SyncError>,
     /// The changes that are not durable yet, with their sequence numbers.
     journal: VecDeque<(u64, Change)>,
     /// The last sequence number that was given out. Entries of the journal and snapshots share this counter.
@@ -110,40 +129,69 @@ impl Disk {
         if metadata.is_file() && !self.files.contains_key(&identify(metadata)) {
             match File::open(path).and_then(|file| Versions::new(&file, !self.rules.journals_names)) {
                 Ok(versions) => _ = self.files.insert(identify(metadata), versions),
-                Err(_) => self.set_write_through(metadata),
+                Err(_) => self.set_write_through(metadata, UNREADABLE),
             }
         }
     }
 
     /// Stops following a file, because a new file may get its inode.
     pub fn forget(&mut self, metadata: &Metadata) {
-        self.files.remove(&identify(metadata));
+        let id = identify(metadata);
+        self.files.remove(&id);
+        self.sync_errors.remove(&id);
+        if self.rules.syncs_ranges {
+            self.write_through.remove(&id);
+            self.spared.remove(&id);
+        }
     }
 
     /// Notes that a file loses nothing. Its name must then be durable too, so this commits the journal.
-    pub fn set_write_through(&mut self, metadata: &Metadata) {
+    pub fn set_write_through(&mut self, metadata: &Metadata, reason: &'static str) {
         self.write_through.insert(identify(metadata));
+        self.spared.insert(identify(metadata), reason);
         self.commit_journal();
     }
 
+    /// Notes that some of a file's data counts as durable, although only its next full sync guarantees that.
+    pub fn note_unflushed(&mut self, metadata: &Metadata, reason: &'static str) {
+        self.spared.entry(identify(metadata)).or_insert(reason);
+    }
+
     /// Notes a shared `mmap`, through which the file can change without a system call.
-    pub fn note_mapping(&mut self, metadata: &Metadata) {
+    pub fn note_mapping(&mut self, metadata: &Metadata, is_writable: bool) {
         if let Some(versions) = self.files.get(&identify(metadata)) {
-            versions.borrow_mut().may_be_mapped = true;
+            let mut versions = versions.borrow_mut();
+            versions.may_be_mapped = true;
+            if is_writable {
+                versions.has_writable_mapping = true;
+                versions.failed.clear();
+            }
         }
     }
 
     /// Notes a write to these bytes, or to unknown ones if `bytes` is `None`.
-    ///
-    /// Appended data need not be noted, since a snapshot always reads the file's new end. A write to a
-    /// write-through file is also a sync, and so commits the journal.
-    pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<Range<u64>>) {
+    pub fn note_write(&mut self, metadata: &Metadata, bytes: Option<&Range<u64>>) {
+        self.note_change(metadata, |versions| match bytes {
+            Some(bytes) => versions.note_write(bytes),
+            None => {
+                versions.has_unknown_change = true;
+                versions.failed.clear();
+            }
+        });
+    }
+
+    /// Notes a write whose own sync follows, so that it leaves no data at risk.
+    pub fn note_synchronous_write(&mut self, metadata: &Metadata, bytes: &Range<u64>) {
+        if let Some(versions) = self.files.get(&identify(metadata)) {
+            versions.borrow_mut().note_write(bytes);
+        }
+    }
+
+    /// A change of a write-through file is also a sync, and so commits the journal.
+    fn note_change(&mut self, metadata: &Metadata, change: impl FnOnce(&mut Versions)) {
         if let Some(versions) = self.files.get(&identify(metadata)) {
             versions.borrow_mut().write_sequence = Some(self.last_sequence);
-            match bytes {
-                Some(bytes) => versions.borrow_mut().note_write(bytes),
-                None => versions.borrow_mut().has_unknown_change = true,
-            }
+            change(&mut versions.borrow_mut());
         }
         if self.write_through.contains(&identify(metadata)) {
             self.commit_journal();
@@ -167,14 +215,14 @@ impl Disk {
 
     /// Adds a change of a file's length to the journal, with the content that the file has now.
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
-        self.note_write(metadata, None);
+        self.note_change(metadata, |versions| versions.has_unknown_change = true);
         if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
             return;
         }
-        match self.take_snapshot(path) {
+        match self.take_snapshot(path, Scope::Resize) {
             Ok(Some(snapshot)) => self.record(Change::Resize(snapshot)),
             Ok(None) => {}
-            Err(_) => self.set_write_through(metadata),
+            Err(_) => self.set_write_through(metadata, UNREADABLE),
         }
     }
 
@@ -190,7 +238,7 @@ impl Disk {
                 let versions = self.files.get(&identify(&metadata))?.clone();
                 // All of a write-through file is durable, but its saved copy may be outdated.
                 if self.write_through.contains(&identify(&metadata)) {
-                    self.take_snapshot(&to).ok()??.commit();
+                    self.take_snapshot(&to, Scope::Sync(ALL_BYTES)).ok()??.commit();
                 }
                 Some(Box::new(ReplacedFile { versions, metadata }))
             }
@@ -228,21 +276,39 @@ impl Disk {
     }
 
     /// Returns `None` for a file that is not followed.
-    fn take_snapshot(&mut self, path: &Path) -> io::Result<Option<Snapshot>> {
+    fn take_snapshot(&mut self, path: &Path, scope: Scope) -> io::Result<Option<Snapshot>> {
         let Some(versions) = self.files.get(&identify(&path.metadata()?)) else { return Ok(None) };
         self.last_sequence += 1;
-        Snapshot::take(versions, &File::open(path)?, self.last_sequence).map(Some)
+        Snapshot::take(versions, &File::open(path)?, scope, self.last_sequence).map(Some)
     }
 
-    /// Notes the present content of these files. Changes during the sync do not become durable with it.
-    pub fn begin_sync(&mut self, paths: &[PathBuf]) -> io::Result<PendingSync> {
-        let snapshots = paths.iter().filter_map(|path| self.take_snapshot(path).transpose());
-        Ok(PendingSync { snapshots: snapshots.collect::<io::Result<_>>()?, sequence: self.last_sequence })
+    /// Notes the present content of these parts of files. Later changes do not become durable with the sync.
+    pub fn begin_sync(&mut self, ranges: &[(PathBuf, Range<u64>)]) -> io::Result<PendingSync> {
+        let mut snapshots = Vec::new();
+        for (path, bytes) in ranges {
+            snapshots.extend(self.take_snapshot(path, Scope::Sync(bytes.clone()))?);
+            if *bytes == ALL_BYTES && !self.spared.is_empty() {
+                let id = identify(&path.metadata()?);
+                if !self.write_through.contains(&id) {
+                    self.spared.remove(&id);
+                }
+            }
+        }
+        Ok(PendingSync { snapshots, sequence: self.last_sequence, ..PendingSync::default() })
     }
 
-    pub fn end_sync(&mut self, sync: PendingSync) {
+    pub fn begin_sync_of_all(&mut self) -> io::Result<PendingSync> {
+        let ranges: Vec<_> = self.list_files().into_iter().map(|(path, _)| (path, ALL_BYTES)).collect();
+        self.begin_sync(&ranges)
+    }
+
+    /// Returns the result of the call, which is a negative `errno` if the sync has failed.
+    pub fn end_sync(&mut self, sync: PendingSync) -> i64 {
         self.commit_oldest(self.journal.partition_point(|(sequence, _)| *sequence <= sync.sequence));
         sync.snapshots.into_iter().for_each(Snapshot::commit);
+        let Some(error) = sync.error else { return sync.result };
+        self.note_reported(&error);
+        -i64::from(error.errno)
     }
 
     /// Returns the regular files in order. It follows no symbolic link, and enters no other file system.
@@ -260,9 +326,5 @@ impl Disk {
         }
         files.sort_by(|(one, _), (other, _)| one.cmp(other));
         files
-    }
-
-    pub fn list_paths(&self) -> Vec<PathBuf> {
-        self.list_files().into_iter().map(|(path, _)| path).collect()
     }
 }

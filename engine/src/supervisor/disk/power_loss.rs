@@ -10,26 +10,31 @@
 //! the creation        the old `state`, and an empty `state.new`
 //! both                an empty `state`; sometimes it has a part of the new content, or all of it
 //! ```
-//!
-//! A *write-through* file, such as one opened with `O_SYNC`, loses no data.
 
-use std::fs::{self, File};
+use std::collections::BTreeMap;
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::{MetadataExt, fchown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use super::content::Content;
-use super::{Change, Disk, ReplacedFile, identify};
+use super::{Change, Disk, ReplacedFile, identify, name_file};
 use crate::util::random::Random;
 
 /// One power loss in so many may keep unsynced data.
 const KEEPS_DATA_ONE_IN: usize = 3;
 
+/// The files of which the model keeps data that a real disk might lose, by their names, with the reasons.
+pub type SparedFiles = BTreeMap<String, &'static str>;
+
 impl Disk {
     /// Discards a seeded part of what is not durable. Returns the number of names and files that changed.
-    pub fn lose_power(&mut self, seed: u64) -> io::Result<usize> {
+    pub fn lose_power(&mut self, seed: u64, spared: &mut SparedFiles) -> io::Result<usize> {
         if self.keeps_everything {
+            let files = self.list_files().into_iter();
+            let written = files.filter(|(_, metadata)| self.files.contains_key(&identify(metadata)));
+            spared.extend(written.map(|(path, _)| (name_file(&path), "a way of syncing is not modelled")));
             return Ok(0);
         }
         let mut random = Random::new(seed, 0);
@@ -42,8 +47,9 @@ impl Disk {
         let kept = if keeps_data { length } else { random.pick(&[0, some, length]) };
         let count = self.shorten_journal(kept);
         self.commit_journal();
-        let count = count + self.discard_data(keeps_data.then_some(&mut random))?;
+        let count = count + self.discard_data(keeps_data.then_some(&mut random), spared)?;
         self.files.clear();
+        self.spared.retain(|id, _| self.write_through.contains(id));
         Ok(count)
     }
 
@@ -87,32 +93,60 @@ impl Disk {
     /// Returns each file to its durable content, and counts those that changed.
     ///
     /// With `random`, a file may instead keep some or all of its unsynced data.
-    fn discard_data(&mut self, mut random: Option<&mut Random>) -> io::Result<usize> {
+    fn discard_data(
+        &mut self,
+        mut random: Option<&mut Random>,
+        spared: &mut SparedFiles,
+    ) -> io::Result<usize> {
         let files = self.list_files();
         let mut count = 0;
         for (path, metadata) in &files {
             let id = identify(metadata);
-            let Some(versions) = self.files.remove(&id) else { continue };
-            // Some files are left as they are, because they belong to the user and not to the node: one with
-            // a hard link from outside the node's folders, and one that cannot be opened for writing.
-            let own_links = || files.iter().filter(|(_, other)| identify(other) == id).count() as u64;
-            if self.write_through.contains(&id) || (metadata.nlink() > 1 && metadata.nlink() > own_links()) {
-                continue;
+            if let Some(reason) = self.spared.get(&id) {
+                spared.insert(name_file(path), reason);
             }
-            let Ok(file) = File::options().read(true).write(true).open(path) else { continue };
+            let Some(versions) = self.files.remove(&id).filter(|_| !self.write_through.contains(&id)) else {
+                continue;
+            };
+            let file = match open_own_file(path, metadata, &files) {
+                Ok(file) => file,
+                Err(reason) => {
+                    spared.insert(name_file(path), reason);
+                    continue;
+                }
+            };
             let present = versions.borrow_mut().read(&file)?;
             let mut survivor = versions.borrow().durable.clone();
             if let Some(random) = random.as_deref_mut().filter(|_| survivor != present) {
                 survivor = draw_survivor(&survivor, &present, random);
             }
             if survivor != present {
-                survivor.write(&file)?;
-                file.set_modified(metadata.modified()?)?;
+                replace_content(&file, metadata, &survivor)?;
                 count += 1;
             }
         }
         Ok(count)
     }
+}
+
+/// Opens one of the disk's `files` for changing it, or returns why it must be left as it is: it may belong to
+/// the user, and not to the node.
+pub fn open_own_file(
+    path: &Path,
+    metadata: &Metadata,
+    files: &[(PathBuf, Metadata)],
+) -> Result<File, &'static str> {
+    let own_links = || files.iter().filter(|(_, other)| identify(other) == identify(metadata)).count() as u64;
+    if metadata.nlink() > 1 && metadata.nlink() > own_links() {
+        return Err("the file has a hard link outside the node's folders");
+    }
+    File::options().read(true).write(true).open(path).map_err(|_| "the supervisor cannot write the file")
+}
+
+/// Keeps the file's modification time.
+pub fn replace_content(file: &File, metadata: &Metadata, content: &Content) -> io::Result<()> {
+    content.write(file)?;
+    file.set_modified(metadata.modified()?)
 }
 
 /// Keeps none, all or a part of a file's unsynced data.

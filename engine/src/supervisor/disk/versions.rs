@@ -7,20 +7,23 @@
 //! end of the sync    `Snapshot::commit` makes that content `durable`
 //! ```
 //!
-//! After a power loss, the disk compares `durable` with the present content, and decides what survives.
+//! A snapshot of a range is the previous snapshot with the present blocks of that range. So each snapshot
+//! includes the earlier ones, and the syncs of one file take effect in the order in which they began.
 //!
-//! The *supervisor* traces a simulated program's system calls, and its *disk* models what a power loss does
-//! to the program's files. The program writes to real files, so the older contents are kept here, in memory.
-//! A `Content` is a copy of a file, in blocks of `BLOCK` bytes.
+//! A block is *failed* if a sync could not write it. Linux then marks its page as clean: reads still return
+//! the new data, but no later sync writes it, unless the program writes to that block again.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::rc::Rc;
 
 use super::content::{BLOCK, Content};
+
+/// The range of a sync of the whole file.
+pub const ALL_BYTES: Range<u64> = 0..u64::MAX;
 
 /// A file has several owners. The disk's journal of changes to folders, and any unfinished sync, refer to it
 /// even after it has lost its name.
@@ -32,18 +35,30 @@ pub struct Versions {
     pub durable: Rc<Content>,
     /// The sequence number of the snapshot from which that came.
     durable_sequence: u64,
-    /// The last sequence number that had been given out at the file's last write; `None` if it has had none.
+    /// The content of the last snapshot, which may not be committed yet.
+    submitted: Rc<Content>,
+    /// The sequence number of the last snapshot of the whole file that was committed.
+    clean_sequence: u64,
+    /// The last sequence number that had been given out at the file's last write that needs a sync.
     pub write_sequence: Option<u64>,
     /// The content when it was last read.
     latest: Rc<Content>,
     /// The blocks that were written since then. A sync reads only these and the file's new end.
     written: BTreeSet<u64>,
+    /// The failed blocks, each with the data that was not written.
+    pub failed: BTreeMap<u64, Rc<[u8]>>,
     /// Whether blocks outside `written` may have changed since then. The disk sets it after a change whose
     /// range it does not know, and `read` then reads the whole file and clears it.
     pub has_unknown_change: bool,
     /// Whether the file may be mapped into memory, and so can change without a system call. Each `read` then
     /// reads the whole file.
     pub may_be_mapped: bool,
+    /// Whether one of those mappings was not created read-only.
+    pub has_writable_mapping: bool,
+}
+
+fn to_blocks(bytes: &Range<u64>) -> Range<u64> {
+    bytes.start / BLOCK..bytes.end.div_ceil(BLOCK)
 }
 
 impl Versions {
@@ -51,16 +66,19 @@ impl Versions {
     pub fn new(file: &File, may_be_mapped: bool) -> io::Result<SharedVersions> {
         let mut versions = Versions { may_be_mapped, ..Versions::default() };
         versions.durable = versions.read(file)?;
+        versions.submitted = versions.durable.clone();
         Ok(Rc::new(RefCell::new(versions)))
     }
 
-    /// Returns whether the file was written after the snapshot that is durable.
+    /// Returns whether the file was written after its last complete sync began.
     pub fn has_unsynced_write(&self) -> bool {
-        self.write_sequence.is_some_and(|sequence| sequence >= self.durable_sequence)
+        self.write_sequence.is_some_and(|sequence| sequence >= self.clean_sequence)
     }
 
-    pub fn note_write(&mut self, bytes: Range<u64>) {
-        self.written.extend(bytes.start / BLOCK..bytes.end.div_ceil(BLOCK));
+    pub fn note_write(&mut self, bytes: &Range<u64>) {
+        let blocks = to_blocks(bytes);
+        self.failed.retain(|index, _| !blocks.contains(index));
+        self.written.extend(blocks);
     }
 
     /// Returns the present content. Reading moves the offset of `file`, so `file` must be the supervisor's
@@ -80,9 +98,53 @@ impl Versions {
             }
             self.written.clear();
             self.has_unknown_change = false;
+            self.failed.retain(|&index, data| content.block(index) == Some(data));
         }
         Ok(self.latest.clone())
     }
+
+    /// Returns the blocks that a sync of these bytes has to write, each with its data.
+    pub fn list_dirty(&mut self, file: &File, bytes: &Range<u64>) -> io::Result<Vec<(u64, Rc<[u8]>)>> {
+        let present = self.read(file)?;
+        let dirty = present.list_blocks(to_blocks(bytes)).filter(|&(index, data)| {
+            self.submitted.block(index) != Some(data) && !self.failed.contains_key(&index)
+        });
+        Ok(dirty.map(|(index, data)| (index, data.clone())).collect())
+    }
+
+    /// Returns what the disk holds once these bytes are written back. The file grows only as far as its last
+    /// block that is written, and has holes before that where appended blocks are not.
+    pub fn write_back(&mut self, file: &File, bytes: &Range<u64>) -> io::Result<Rc<Content>> {
+        let present = self.read(file)?;
+        if *bytes == ALL_BYTES && self.failed.is_empty() {
+            return Ok(present);
+        }
+        let mut content = Content::clone(&self.submitted);
+        for (index, _) in present.list_blocks(to_blocks(bytes)) {
+            if !self.failed.contains_key(&index) {
+                content.extend_to(present.length.min((index + 1) * BLOCK));
+                content.copy_block(&present, index);
+            }
+        }
+        Ok(Rc::new(content))
+    }
+
+    /// Returns the present content with its length and its holes, but with the old data of failed blocks.
+    fn read_without_failed(&mut self, file: &File) -> io::Result<Rc<Content>> {
+        let mut content = self.read(file)?;
+        for &index in self.failed.keys() {
+            Rc::make_mut(&mut content).copy_block(&self.submitted, index);
+        }
+        Ok(content)
+    }
+}
+
+/// What a snapshot is taken for.
+pub enum Scope {
+    /// A sync of these bytes.
+    Sync(Range<u64>),
+    /// A change of the file's length or allocated space.
+    Resize,
 }
 
 /// The content of a file at one moment, which may become durable later.
@@ -92,16 +154,25 @@ pub struct Snapshot {
     /// order, and an older snapshot must not replace a newer one.
     sequence: u64,
     content: Rc<Content>,
+    is_whole_file: bool,
 }
 
 impl Snapshot {
-    pub fn take(versions: &SharedVersions, file: &File, sequence: u64) -> io::Result<Snapshot> {
-        let content = versions.borrow_mut().read(file)?;
-        Ok(Snapshot { versions: versions.clone(), sequence, content })
+    pub fn take(shared: &SharedVersions, file: &File, scope: Scope, sequence: u64) -> io::Result<Snapshot> {
+        let mut versions = shared.borrow_mut();
+        let (content, is_whole_file) = match scope {
+            Scope::Sync(bytes) => (versions.write_back(file, &bytes)?, bytes == ALL_BYTES),
+            Scope::Resize => (versions.read_without_failed(file)?, true),
+        };
+        versions.submitted = content.clone();
+        Ok(Snapshot { versions: shared.clone(), sequence, content, is_whole_file })
     }
 
     pub fn commit(self) {
         let mut versions = self.versions.borrow_mut();
+        if self.is_whole_file {
+            versions.clean_sequence = versions.clean_sequence.max(self.sequence);
+        }
         if versions.durable_sequence < self.sequence {
             versions.durable_sequence = self.sequence;
             versions.durable = self.content;

@@ -17,7 +17,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
-from typing import ClassVar, NamedTuple
+from typing import ClassVar, Final, NamedTuple
 
 from dscheck.harness.revisions import find_rules
 
@@ -46,6 +46,18 @@ class Turn(NamedTuple):
     """Whether one of the changes renamed, linked or deleted a file."""
     has_data_at_risk: bool = False
     """Whether it wrote output while it had unsynced changes of files, or made a write that can be torn."""
+    disk_error: str = ""
+    """Describes the injected error that has ended the turn, such as "fsync of log failed with EIO"."""
+
+
+class ErrorRates(NamedTuple):
+    """The percentages of the calls on files that fail."""
+
+    writes: int
+    syncs: int
+
+
+NO_ERRORS: Final = ErrorRates(0, 0)
 
 
 @dataclass(slots=True)
@@ -64,6 +76,8 @@ class Caveats:
     """What Linux would have allowed, but the supervisor refused or changed."""
     withheld: set[str] = field(default_factory=set)
     """The features that the supervisor reported as absent, as some real kernels do too."""
+    spared_files: dict[str, str] = field(default_factory=dict)
+    """The files of which a fault could not take all that it might on a real disk, each with the reason."""
     unread_files: dict[str, str] = field(default_factory=dict)
     """Why `read_files` left out a file or folder, by a path such as `n0/data/log`."""
 
@@ -85,6 +99,8 @@ class Machine(ABC):
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
         self.stops_at_tearable_write = False
         """Whether a turn ends after a write that can be torn, so that a power loss can precede its sync."""
+        self.error_rates = NO_ERRORS
+        """They apply from the next turn on, and only in virtual time."""
 
     @abstractmethod
     def start(self, seed: int) -> None:
@@ -118,7 +134,10 @@ class Machine(ABC):
 
     @abstractmethod
     def kill(self) -> None:
-        """End all processes, if there are any, and discard unread input. The files stay as they are."""
+        """End all processes, if there are any, and discard unread input. The files stay as they are.
+
+        Only the data that a failed sync has left in the page cache is dropped.
+        """
 
     @abstractmethod
     def lose_power(self, seed: int) -> int:

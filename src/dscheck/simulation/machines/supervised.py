@@ -57,13 +57,14 @@ _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be
 # The messages of a turn, as in the engine's `supervisor/turns.rs`. Input or chunks follow the fixed fields.
 # The first byte (`x`) is the tag 0, with which no message of `marshal` begins.
 _TURN_TAG: Final = b"\0"
-_TURN_REQUEST: Final = Struct("<x???qqq")
-"""The tag, three flags that end the turn early, `now`, `until`, and the offset of the clock."""
-_TURN_REPLY: Final = Struct("<xqqq????")
-"""The tag, the time at the end of the turn, the wake time, the exit status, and four flags.
+_TURN_REQUEST: Final = Struct("<x???BBqqq")
+"""The tag, three flags that end the turn early, the `ErrorRates`, `now`, `until`, and the clock's offset."""
+_TURN_REPLY: Final = Struct("<xqqq????H")
+"""The tag, the time at the end of the turn, the wake time, the exit status, four flags, and a size.
 
 The *wake time* is when the program needs its next turn, if no input arrives before. The first three flags are
-the last fields of `Turn`, and the fourth says whether there are caveats to fetch.
+those of `Turn`, and the fourth says whether there are caveats to fetch. The size is that of the text
+`Turn.disk_error`, which precedes the chunks.
 """
 _CHUNK_HEAD: Final = Struct("<?qQ")
 """The head of a *chunk*, one write of output: whether it went to standard error, its time, and its size."""
@@ -218,14 +219,17 @@ class SupervisedMachine(Machine):
         added to the program's wall clock.
         """
         stops = stop_at_output, stop_at_file_change, self.stops_at_tearable_write
-        head = _TURN_REQUEST.pack(*stops, now, until, self.clock_offset)
+        head = _TURN_REQUEST.pack(*stops, *self.error_rates, now, until, self.clock_offset)
         reply = self._exchange(head + data)
         if not reply.startswith(_TURN_TAG):
             _decode_reply("run a node", reply)  # it is an error
-        time, wake_time, status, *flags, has_caveats = _TURN_REPLY.unpack_from(reply)
+        time, wake_time, status, changed, renamed, at_risk, has_caveats, error_size = _TURN_REPLY.unpack_from(
+            reply
+        )
         output: list[Chunk] = []
         log: list[Chunk] = []
-        end = _TURN_REPLY.size
+        end = _TURN_REPLY.size + error_size
+        disk_error = reply[_TURN_REPLY.size : end].decode(errors="replace")
         while end + _CHUNK_HEAD.size <= len(reply):
             is_log, chunk_time, size = _CHUNK_HEAD.unpack_from(reply, end)
             end += _CHUNK_HEAD.size + size
@@ -234,9 +238,12 @@ class SupervisedMachine(Machine):
         if end != len(reply):
             raise _SupervisorError("run a node", _SUPERVISOR_ENDED)
         if has_caveats:
-            self.caveats.update(Caveats(**self._request("run a node", ("take_caveats", ()))))
+            self._fetch_caveats()
         wake_time, status = None if wake_time == _NONE else wake_time, None if status == _NONE else status
-        return Turn(time, wake_time, output, log, status, *flags)
+        return Turn(time, wake_time, output, log, status, changed, renamed, at_risk, disk_error)
+
+    def _fetch_caveats(self) -> None:
+        self.caveats.update(Caveats(**self._request("run a node", ("take_caveats", ()))))
 
     def set_paused(self, is_paused: bool) -> None:
         """Do nothing: the program runs only during a turn."""
@@ -246,6 +253,7 @@ class SupervisedMachine(Machine):
 
     def lose_power(self, seed: int) -> int:
         count: int = self._request("discard a node's unsynced data", ("lose_power", (seed,)))
+        self._fetch_caveats()
         return count
 
     def read_files(self) -> dict[str, bytes]:

@@ -32,7 +32,7 @@ from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
 from dscheck.simulation.search.trial import Status, Trial
 from dscheck.simulation.search.witness import list_witness_times
-from dscheck.simulation.settings import NODE_FAULTS
+from dscheck.simulation.settings import DISK_ERROR, NODE_FAULTS
 from dscheck.simulation.trace import list_struck_kinds
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
@@ -239,6 +239,10 @@ def _list_simpler(step: Step) -> Iterator[FaultStep]:
         return
     if step.kind == "power":
         yield replace(step, fault=step.fault.replace("power", "kill"))
+    if step.kind == DISK_ERROR:  # the restart at its end may be all that matters
+        yield replace(step, fault=step.fault.replace(DISK_ERROR, "kill"), amount=0, only="")
+        if step.amount:
+            yield replace(step, amount=0)
     if step.kind in (*NODE_FAULTS, "partition") and len(step.nodes) > 1:
         yield from (replace(step, fault=step.kind, nodes=(node,)) for node in step.nodes)
     if step.trigger != "time":

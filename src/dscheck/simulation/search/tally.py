@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Final, Literal
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
@@ -39,6 +39,8 @@ from dscheck.simulation.search.trial import Runner, Status, Trial
 from dscheck.simulation.settings import NETWORK_FAULTS
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
+
+_NAMED_FILES: Final = 20
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -278,6 +280,9 @@ def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:
         yield f"these ways of syncing are not modelled, so power loses no data after them: {ways}"
     if caveats.denials:
         yield describe_denials(caveats)
+    for reason in sorted(set(caveats.spared_files.values())):
+        files = sorted(name for name, own_reason in caveats.spared_files.items() if own_reason == reason)
+        yield f"a real disk might have lost more of {join_first(files, _NAMED_FILES)}: {reason}"
     if caveats.outside_files:
         yield describe_outside_files(caveats, runner.host)
     if caveats.was_preempted:

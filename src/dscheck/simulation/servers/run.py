@@ -46,7 +46,7 @@ from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.runtime import SimulatedRuntime
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.servers.world import ServerWorld
-from dscheck.simulation.settings import Settings
+from dscheck.simulation.settings import DISK_ERROR, Settings
 from dscheck.simulation.trace import Failure, Run, RunEnded
 from dscheck.simulation.workloads import locate_errors
 
@@ -98,8 +98,8 @@ def execute_on_servers(
 def _set_up(runtime: SimulatedRuntime, target: SimulatedSystem, workload: Workload) -> _Started:
     """Start the system and prepare the workload. No power loss takes what they have written."""
     world, results = runtime.world, list[_Started]()
-    # A system may turn off syncing for speed, unless the run has power losses.
-    syncs = "power" in map(get_fault_kind, world.settings.faults)
+    # A system may turn off syncing for speed, unless the run has faults of the disk.
+    syncs = not {"power", DISK_ERROR}.isdisjoint(map(get_fault_kind, world.settings.faults))
 
     def keep_started() -> None:
         """The system stops when its context ends, so this task waits inside it until the run is over."""

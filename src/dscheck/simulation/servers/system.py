@@ -18,7 +18,7 @@ from dscheck.recording.network.hosts import Network
 from dscheck.recording.systems import format_system_source, load_system_class
 from dscheck.recording.systems.system import System, resolve_level
 from dscheck.simulation.servers.files import SetupResults
-from dscheck.simulation.settings import CRASHES
+from dscheck.simulation.settings import RESTARTS
 
 SYSTEM_SHAPE: Final = {
     "source": str,
@@ -68,7 +68,7 @@ class SimulatedSystem:
             reason = "it runs inside dscheck's process, and not as a server"
         elif system.driver != system._simulated_driver:
             reason = f"its client, {system.driver}, does not use simulated connections"
-        elif system.restart is not System.restart and set(map(get_fault_kind, faults)) & set(CRASHES):
+        elif system.restart is not System.restart and set(map(get_fault_kind, faults)) & set(RESTARTS):
             reason = "it has its own `restart`, but after a simulated crash only its commands are run again"
         elif self.promotes and not system.supports_failover:
             reason = "it does not support promoting a replica, which failover needs; redis does"
