@@ -61,7 +61,13 @@ def use_sockets():
         error = errno.errorcode[connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)]
         found["without blocking"] = [started, was_writable, error]
     found["foreign bind"] = find_error(socket.socket().bind, (peer, 0))
-    found["IPv6"] = find_error(socket.socket, socket.AF_INET6)
+    with socket.socket(socket.AF_INET6) as connection:
+        connection.connect((f"::ffff:{peer}", ECHO_PORT))
+        found["IPv6"] = [connection.getsockname()[0], connection.getpeername()[0]]
+    with socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as sender:
+        sender.connect((f"::ffff:{peer}", ECHO_PORT))
+        sender.send(b"c")
+        found["IPv6 datagrams"] = [sender.getsockname()[0], sender.recvfrom(100)[1][0]]
     return found | {"signals": wait_for_signal()}
 
 
@@ -98,7 +104,8 @@ if mode == "sharing":
 datagrams = socket.socket(type=socket.SOCK_DGRAM)
 datagrams.bind(("0.0.0.0", ECHO_PORT))
 threading.Thread(target=echo_datagrams, args=[datagrams]).start()
-threading.Thread(target=echo_streams, args=[socket.create_server(("0.0.0.0", ECHO_PORT))]).start()
+listener = socket.create_server(("::", ECHO_PORT), family=socket.AF_INET6, dualstack_ipv6=True)
+threading.Thread(target=echo_streams, args=[listener]).start()
 server = socket.create_server((host, int(port)))
 while True:
     threading.Thread(target=serve, args=[server.accept()[0]]).start()

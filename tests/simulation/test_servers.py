@@ -78,7 +78,7 @@ def test_server_finds_the_sockets_that_it_would_on_a_real_network() -> None:
         **{f"{name} unused": "ECONNREFUSED" for name in ("remote", "local")},
         "without blocking": ["EINPROGRESS", False, "ECONNREFUSED"],
         "foreign bind": "EADDRNOTAVAIL",
-        "IPv6": "EAFNOSUPPORT",
+        **{name: ["::ffff:127.77.0.1", "::ffff:127.77.0.2"] for name in ("IPv6", "IPv6 datagrams")},
         "signals": 1,
     }
 

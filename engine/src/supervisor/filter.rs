@@ -47,7 +47,10 @@ const SOCKET_QUERIES: &[Sysno] = &[getsockname, getpeername, getsockopt, setsock
 
 /// Returns the filter. `has_network` means that the program's sockets use the simulated network.
 pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
-    let allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
+    let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
+    if has_network && rules.has_linux_calls {
+        allowed.retain(|call| *call != listen);
+    }
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
     let skip_if_equal = |value: u32, count: usize| sock_filter {

@@ -173,6 +173,9 @@ impl Supervisor {
         if self.is_isolated {
             isolation::choose_next_process_id(&mut self.entropy);
         }
+        if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls) {
+            network.sockets.start(network.address)?;
+        }
         self.roots.clear();
         self.add_program(command, environment)
     }

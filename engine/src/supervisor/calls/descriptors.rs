@@ -25,6 +25,7 @@ use libc::{POLLIN, POLLOUT, POLLPRI};
 use syscalls::Sysno;
 
 use super::time::{TIMESPEC, TIMEVAL, read_time};
+use super::udp::is_internet_socket;
 use super::{Action, MAX_TRANSFER};
 use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
 use crate::supervisor::streams::write_what_fits;
@@ -61,6 +62,9 @@ impl Supervisor {
             self.streams.capture(&metadata, self.clock.now(), data);
             self.has_data_at_risk |= self.streams.is_output(&metadata) && self.disk.has_unsynced_change();
             return Ok(Action::Return(size));
+        }
+        if self.network.is_some() && self.rules.has_linux_calls && is_internet_socket(&file) {
+            return Ok(self.send_datagram(call, &file));
         }
         // `send` takes data that goes to the simulated network, and returns `None` for other sockets.
         if let Some(action) = metadata.file_type().is_socket().then(|| self.send(call, &file)).flatten() {

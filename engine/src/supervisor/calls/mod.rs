@@ -23,6 +23,7 @@
 mod connections;
 mod descriptors;
 pub mod disk_errors;
+mod early_sockets;
 mod file_names;
 mod file_syncs;
 mod file_writes;
@@ -30,9 +31,12 @@ mod files;
 mod futex;
 mod host;
 mod signals;
+mod socket_options;
 mod sockets;
+mod tcp;
 mod time;
 pub mod timers;
+mod udp;
 
 use std::io;
 

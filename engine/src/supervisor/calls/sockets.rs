@@ -1,47 +1,18 @@
 //! The calls that are different for a real server, whose machine has a simulated `network`.
 //!
-//! The kernel's TCP has timers that run in real time. So each IPv4 socket is replaced by a Unix socket, whose
-//! abstract name holds the internet address (see `network/names.rs`):
-//!
-//! ```text
-//! the server calls              the supervisor
-//! socket(AF_INET, ...)          creates a Unix socket
-//! bind(127.77.0.1:6379)         binds it to the name for that address
-//! connect(127.77.0.2:6379)      connects it to a socket of its own, and sends a CONNECT segment
-//! write(...) to that peer       takes the bytes from the thread's memory, and sends a DATA segment
-//! accept(...), getsockname      lets the kernel do it, and turns the returned name into an address
-//! ```
-//!
-//! A *segment* is a message to another machine. The simulation carries it there.
-//!
-//! The *supervisor* traces the server, and stops it at each system call. It first calls
-//! `dispatch_for_server`, which returns an `Action`: return a result, fail with an `errno`, wait, or
-//! `Execute` the call in the kernel. On a machine with a network, every `Execute` goes through
-//! `execute_for_server`. `duplicate` gives the supervisor its own descriptor for a socket of the server.
-//!
-//! A `Name` has two addresses. For each connection to another machine, the supervisor has a socket that
-//! stands for the remote end. For a connection from 127.77.0.1:4000 to 127.77.0.2:6379, the names are:
-//!
-//! ```text
-//! socket             own               peer              is_remote()
-//! the server's       127.77.0.1:4000   none              false
-//! the supervisor's   127.77.0.2:6379   127.77.0.1:4000   true
-//! ```
-//!
-//! A variable `peer` below is the whole name of the other end, so `peer.own` is the destination's address.
-//! Connections to other machines are in `connections.rs`. `try_receivers` tries the socket of this machine
-//! that is bound to an address, and then one that is bound to 0.0.0.0 with the same port.
+//! `dispatch_for_server` sees each call first, and passes those on internet sockets to `tcp.rs` or `udp.rs`.
+//! Each call that the kernel is to execute then goes through `execute_for_server`.
 
 use std::fs::File;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{SocketAddr, SocketAddrV4};
 
 use syscalls::Sysno;
 
 use super::Action;
+use super::udp::is_internet_socket;
 use crate::supervisor::Supervisor;
-use crate::supervisor::network::names::{self, ADDRESS_SIZE, Name};
-use crate::supervisor::network::{Network, try_receivers};
+use crate::supervisor::network::{Network, names};
 use crate::supervisor::thread::Call;
 
 /// The files in a process's folder of /proc that show its real use of time and memory. That differs from run
@@ -52,30 +23,8 @@ impl Supervisor {
     /// Returns None for a call that is handled as on any other machine.
     pub(super) fn dispatch_for_server(&mut self, call: &Call) -> io::Result<Option<Action>> {
         use Sysno::*;
-        let [first, second, third, ..] = call.arguments;
+        let second = call.arguments[1];
         Ok(Some(match call.number {
-            socket if first as i32 == libc::AF_INET => {
-                // The third argument is the protocol, such as TCP, which must be 0 for a Unix socket.
-                let unix = call.with_argument(0, libc::AF_UNIX as u64).with_argument(2, 0);
-                Action::Return(self.execute(&unix)?)
-            }
-            socket if first as i32 == libc::AF_INET6 => Action::Fail(libc::EAFNOSUPPORT),
-            bind | connect => {
-                match (self.threads[call.thread].duplicate(first), read_address(call, second)) {
-                    (Ok(file), Some(address)) if call.number == bind => {
-                        self.bind(&file, address).unwrap_or_else(fail)
-                    }
-                    (Ok(file), Some(address)) => self.connect(file, address).unwrap_or_else(fail),
-                    _ => Action::Execute,
-                }
-            }
-            getsockname | getpeername => Action::Execute,
-            // A Unix socket does not have the options of TCP and IP, so they are accepted and ignored.
-            setsockopt if second as i32 != libc::SOL_SOCKET || third as i32 == libc::SO_REUSEPORT => {
-                Action::Return(0)
-            }
-            setsockopt => Action::Execute,
-            getsockopt => self.read_option(call),
             open | openat if is_usage_file(call) => Action::Fail(libc::ENOENT),
             // A `signalfd` shows the signals of the thread that polls it, so the supervisor cannot poll it in
             // the thread's place. It notes the set of signals instead.
@@ -86,6 +35,27 @@ impl Supervisor {
             }
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
             setuid | setgid | setgroups => Action::Execute,
+            _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),
+            _ => return self.dispatch_early_call(call),
+        }))
+    }
+
+    fn dispatch_socket_call(&mut self, call: &Call) -> io::Result<Option<Action>> {
+        use Sysno::*;
+        Ok(Some(match call.number {
+            socket if matches!(call.arguments[0] as i32, libc::AF_INET | libc::AF_INET6) => {
+                self.create_internet_socket(call)?
+            }
+            bind | listen | connect | getsockname | getpeername | setsockopt | getsockopt => {
+                let Ok(file) = self.threads[call.thread].duplicate(call.arguments[0]) else {
+                    return Ok(Some(Action::Execute));
+                };
+                match self.get_network().sockets.get(&file).cloned() {
+                    Some(entry) => self.use_tcp_socket(call, file, entry),
+                    None if is_internet_socket(&file) => self.use_udp_socket(call, &file)?,
+                    None => Action::Execute,
+                }
+            }
             _ => return Ok(None),
         }))
     }
@@ -94,108 +64,59 @@ impl Supervisor {
         self.network.as_mut().expect("only a machine with a network handles these calls")
     }
 
-    fn bind(&mut self, socket: &File, address: SocketAddrV4) -> io::Result<Action> {
-        let network = self.get_network();
-        if !network.is_local(*address.ip()) {
-            return Ok(Action::Fail(libc::EADDRNOTAVAIL));
+    /// Returns the address if it is that of another machine.
+    pub(super) fn find_remote(&mut self, address: SocketAddr) -> Option<SocketAddrV4> {
+        match address {
+            SocketAddr::V4(address) if self.get_network().is_remote(*address.ip()) => Some(address),
+            _ => None,
         }
-        network.bind(socket, address).map(|()| Action::Return(0))
     }
 
-    /// Connects a datagram socket, or a stream socket to this machine or to another.
-    fn connect(&mut self, socket: File, address: SocketAddrV4) -> io::Result<Action> {
-        let network = self.get_network();
-        let is_remote = network.is_remote(*address.ip());
-        if !is_remote && !network.is_local(*address.ip()) {
-            return Ok(Action::Fail(libc::ENETUNREACH));
+    /// Returns whether an address is outside the simulated network, and if so, names it in the report. A real
+    /// host may have no route there either.
+    pub(super) fn note_unreachable(&mut self, address: SocketAddr) -> bool {
+        let is_outside = !(address.ip().is_loopback() || address.ip().is_unspecified());
+        if is_outside {
+            self.caveats.withheld.insert(format!("a route to {}", address.ip()));
         }
-        let peer = network.name_peer(&socket, address)?;
-        if is_datagram(&socket) {
-            // Unlike UDP, a Unix socket can connect only to a socket that exists. So if this machine has no
-            // receiver at the address, the supervisor creates a socket that stands for it.
-            if is_remote || try_receivers(address, |name| names::connect(&socket, name)).is_err() {
-                network.open_datagram_source(peer)?;
-                names::connect(&socket, peer)?;
-            }
-            return Ok(Action::Return(0));
-        }
-        // A stream socket that has a peer is calling `connect` for the second time.
-        if let Some(peer) = names::read_peer(&socket) {
-            return Ok(if peer.is_remote() { self.connect_again(peer) } else { Action::Fail(libc::EISCONN) });
-        }
-        if !is_remote {
-            return try_receivers(address, |name| names::connect(&socket, name)).map(|()| Action::Return(0));
-        }
-        self.connect_to_remote(socket, peer)
+        is_outside
     }
 
-    /// Handles `getsockopt`. All options of TCP and IP read as zero.
-    fn read_option(&mut self, call: &Call) -> Action {
-        let [descriptor, level, option, value, size, _] = call.arguments;
-        if level as i32 != libc::SOL_SOCKET {
-            call.thread.write(value, &vec![0; call.thread.read_u32(size).unwrap_or(0).min(1024) as usize]);
-            return Action::Return(0);
-        }
-        let Ok(socket) = self.threads[call.thread].duplicate(descriptor) else { return Action::Execute };
-        let result = match option as i32 {
-            libc::SO_ERROR if names::read_peer(&socket).is_some_and(Name::is_remote) => {
-                self.take_error(&socket)
-            }
-            libc::SO_DOMAIN if names::read_own(&socket).is_some() => libc::AF_INET,
-            _ => return Action::Execute,
-        };
-        call.thread.write(value, &result.to_ne_bytes());
-        call.thread.write(size, &4u32.to_ne_bytes());
-        Action::Return(0)
-    }
-
-    /// Lets the kernel execute a call that no longer blocks, and translates the address that it returns.
+    /// Lets the kernel execute a call that no longer blocks, and corrects the address that it returns.
     pub(super) fn execute_for_server(&mut self, call: &Call) -> io::Result<()> {
-        let [descriptor, second, third, _, fifth, sixth] = call.arguments;
-        // Where the kernel will write an address, and where its length. 0 if the call returns none.
-        let (address, size) = match call.number {
-            Sysno::accept | Sysno::accept4 | Sysno::getsockname | Sysno::getpeername => (second, third),
-            Sysno::recvfrom => (fifth, sixth),
-            // A `msghdr` begins with the pointer to the address, and has its length at offset 8.
-            Sysno::recvmsg => (call.thread.read_words(second).unwrap_or([0])[0] as u64, second + 8),
-            // A blocking `connect` to another machine has waited for the answer.
-            Sysno::connect if read_address(call, second).is_some() => {
-                self.finish_connect(call);
-                return Ok(());
-            }
-            _ => (0, 0),
+        if !self.rules.has_linux_calls {
+            return self.execute_early_call(call);
+        }
+        let [_, second, _, _, fifth, sixth] = call.arguments;
+        // Where a call that receives has the length of the sender's address. In a `msghdr`, that follows the
+        // pointer to the address.
+        let size_place = match call.number {
+            Sysno::recvfrom if fifth != 0 => sixth,
+            Sysno::recvmsg if call.thread.read_words(second).is_some_and(|[place]| place != 0) => second + 8,
+            Sysno::accept | Sysno::accept4 | Sysno::connect => 0,
+            _ => return self.run_to_next_stop(call.thread),
         };
-        // Without room for a whole address, there is nothing to translate. A name has the same size as a
-        // `sockaddr_in`, so a returned address of any other size is not a name.
-        if address == 0 || call.thread.read_u32(size) < Some(ADDRESS_SIZE as u32) {
-            return self.run_to_next_stop(call.thread);
-        }
-        if self.execute(call)? < 0 || call.thread.read_u32(size) != Some(ADDRESS_SIZE as u32) {
-            return Ok(());
-        }
-        if let Some(Name { mut own, .. }) = Name::decode(&call.thread.read(address, ADDRESS_SIZE)) {
-            // A connected TCP socket has a definite address, even if it was bound to 0.0.0.0, but a Unix
-            // socket keeps its name. So 0.0.0.0 is replaced: by 127.0.0.1 if the other end has that address,
-            // and otherwise by this machine's address. Without another end, it stays.
-            if own.ip().is_unspecified() {
-                let socket = self.threads[call.thread].duplicate(descriptor)?;
-                let is_own = call.number == Sysno::getsockname;
-                let other_end = if is_own { names::read_peer(&socket) } else { names::read_own(&socket) };
-                match other_end.map(|name| *name.own.ip()) {
-                    Some(Ipv4Addr::LOCALHOST) => own.set_ip(Ipv4Addr::LOCALHOST),
-                    Some(_) => own.set_ip(self.get_network().address),
-                    None => {}
-                }
-            }
-            // A `sockaddr_in`: the family, the port and the host, and padding.
-            let bytes = [&[libc::AF_INET as u8, 0][..], &names::encode_address(own), &[0; 8]].concat();
-            call.thread.write(address, &bytes);
+        let Some((_, socket)) = self.find_tcp_socket(call) else { return self.run_to_next_stop(call.thread) };
+        match call.number {
+            Sysno::accept | Sysno::accept4 => self.accept_tcp(call, socket)?,
+            Sysno::connect => self.finish_connect(call), // it has waited for another machine
+            _ if self.execute(call)? >= 0 => call.thread.write(size_place, &[0; 4]), // TCP names no sender
+            _ => {}
         }
         Ok(())
     }
 }
 
-fn fail(error: io::Error) -> Action {
+/// Reads a `sockaddr` from the thread's memory. It is empty for a null pointer.
+pub(super) fn read_encoded_address(call: &Call, place: u64, size: u64) -> io::Result<Vec<u8>> {
+    let size = size as u32 as usize;
+    if size > size_of::<libc::sockaddr_storage>() {
+        return Err(io::Error::from_raw_os_error(libc::EINVAL));
+    }
+    Ok(call.thread.read(place, size))
+}
+
+pub(super) fn fail(error: io::Error) -> Action {
     Action::Fail(error.raw_os_error().unwrap_or(libc::EMFILE))
 }
 

@@ -33,7 +33,9 @@
 //! The supervisor's scheduler calls `flush` before it chooses a thread to run, and `collect_closes` when no
 //! thread is ready.
 
+pub mod internet;
 pub mod names;
+pub mod sockets;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -107,6 +109,7 @@ pub struct Network {
     datagram_sources: BTreeMap<Name, File>,
     /// The segments to send.
     pub output: Vec<u8>,
+    pub sockets: sockets::Sockets,
 }
 
 impl Network {
@@ -118,6 +121,7 @@ impl Network {
             connections: BTreeMap::new(),
             datagram_sources: BTreeMap::new(),
             output: Vec::new(),
+            sockets: Default::default(),
         }
     }
 
@@ -125,6 +129,7 @@ impl Network {
     pub fn forget_connections(&mut self) {
         self.connections.clear();
         self.datagram_sources.clear();
+        self.sockets.clear();
     }
 
     /// Returns whether the host is another machine. They all have the first three bytes in common.
@@ -230,7 +235,7 @@ impl Network {
     fn accept(&mut self, peer: Name) {
         self.connections.remove(&peer);
         let socket = names::create(libc::SOCK_STREAM, peer).and_then(|socket| {
-            try_receivers(peer.peer, |name| names::connect(&socket, name)).map(|()| socket)
+            self.sockets.try_listener(peer, |name| names::connect(&socket, name)).map(|()| socket)
         });
         self.send(if socket.is_ok() { kind::ACCEPT } else { kind::RESET }, peer, &[]);
         if let Ok(socket) = socket {
@@ -240,6 +245,9 @@ impl Network {
 
     /// A datagram is lost if no socket takes it.
     fn deliver_datagram(&mut self, source: Name, data: &[u8]) -> io::Result<()> {
+        if self.sockets.has_real_udp {
+            return internet::inject_datagram(source.own, source.peer, data);
+        }
         let socket = self.open_datagram_source(source)?;
         _ = try_receivers(source.peer, |name| names::send(socket, data, Some(name)));
         Ok(())

@@ -15,7 +15,7 @@
 //!
 //! ```text
 //! socket             own              peer
-//! the program's      10.0.0.1:4000    none (0.0.0.0:0)
+//! the program's      0.0.0.0:4000     0.0.0.0:N, where N makes the name unique
 //! the supervisor's   10.0.0.2:5432    10.0.0.1:4000
 //! ```
 //!
@@ -46,9 +46,16 @@ impl Name {
         Name { own, peer: NO_ADDRESS }
     }
 
+    /// Returns the name for a socket of the program whose address is in the table of `Sockets`. The number
+    /// makes it unique.
+    pub fn numbered(port: u16, number: u16) -> Name {
+        let [own, peer] = [port, number].map(|port| SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port));
+        Name { own, peer }
+    }
+
     /// Returns whether the socket is one of the supervisor, which stands for another machine.
     pub fn is_remote(self) -> bool {
-        self.peer != NO_ADDRESS
+        !self.peer.ip().is_unspecified()
     }
 
     /// Reads a `sockaddr_un`.
@@ -75,7 +82,7 @@ pub fn decode_address(bytes: &[u8]) -> SocketAddrV4 {
 }
 
 /// Turns -1 into an error. Unlike `os::check`, it keeps `errno`, which may be passed on to the program.
-fn check(result: isize) -> io::Result<usize> {
+pub fn check(result: isize) -> io::Result<usize> {
     usize::try_from(result).map_err(|_| io::Error::last_os_error())
 }
 
@@ -86,6 +93,11 @@ pub fn create(kind: i32, name: Name) -> io::Result<File> {
     let kind = kind | libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
     let socket = unsafe { os::own("socket", libc::socket(libc::AF_UNIX, kind, 0))? };
     bind(&socket, name).map(|()| socket)
+}
+
+/// Returns whether an open stream socket was bound with this name.
+pub fn is_taken(name: Name) -> bool {
+    create(libc::SOCK_STREAM, name).is_err()
 }
 
 pub fn bind(socket: &File, name: Name) -> io::Result<()> {

@@ -1,0 +1,12 @@
+"""Why each of the remaining tests passes on Linux, but not under the supervisor."""
+
+from __future__ import annotations
+
+from typing import Final
+
+REASONS: Final[dict[str, tuple[str, ...]]] = {}
+"""The tests for each reason, by the ends of their names."""
+
+
+def find_reason(test: str) -> str | None:
+    return next((reason for reason, tests in REASONS.items() if test.endswith(tests)), None)

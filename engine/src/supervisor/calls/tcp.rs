@@ -1,0 +1,228 @@
+//! The calls that create, bind and connect a server's TCP sockets, and that return their addresses.
+//!
+//! The kernel's TCP has timers that run in real time. So the program gets a Unix socket instead, and the
+//! network's table of `Sockets` has its addresses:
+//!
+//! ```text
+//! the server calls              the supervisor
+//! socket(AF_INET6, ...)         creates a Unix socket, and an entry for it
+//! bind([::]:6379)               checks that the port is free, and gives the Unix socket a unique name
+//! connect([::1]:6379)           connects it to the name of the listener for that address
+//! connect(127.77.0.2:6379)      begins a connection to another machine; see `connections.rs`
+//! accept(...), getsockname      returns the addresses in the table
+//! ```
+//!
+//! Machines have only IPv4 addresses for each other, which a dual-stack socket sees as `::ffff:127.77.0.2`.
+
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use syscalls::Sysno;
+
+use super::Action;
+use super::socket_options::inherit_options;
+use super::sockets::{fail, read_encoded_address};
+use crate::supervisor::clock::MILLISECOND;
+use crate::supervisor::network::sockets::Socket;
+use crate::supervisor::network::{internet, names};
+use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::{Supervisor, os};
+
+impl Supervisor {
+    /// Handles `socket` for IPv4 and IPv6.
+    pub(super) fn create_internet_socket(&mut self, call: &Call) -> io::Result<Action> {
+        let [family, kind, protocol, ..] = call.arguments.map(|argument| argument as i32);
+        if family == libc::AF_INET6 && internet::create(family, libc::SOCK_DGRAM, 0).is_err() {
+            return Ok(self.withhold("IPv6, which this kernel lacks", libc::EAFNOSUPPORT));
+        }
+        match (kind & !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC), protocol) {
+            // Multipath TCP falls back to TCP if the peer lacks it.
+            (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP | libc::IPPROTO_MPTCP) => {}
+            (_, libc::IPPROTO_SCTP) | (libc::SOCK_SEQPACKET, 0) => {
+                return Ok(self.withhold("SCTP", libc::EPROTONOSUPPORT));
+            }
+            _ => return Ok(Action::Execute),
+        }
+        let result = self.execute(&call.with_argument(0, libc::AF_UNIX as u64).with_argument(2, 0))?;
+        if let Ok(file) = self.threads[call.thread].duplicate(result as u64) {
+            self.get_network().sockets.insert(&file, Socket::new(family));
+        }
+        Ok(Action::Return(result))
+    }
+
+    /// Returns the TCP socket whose descriptor is the first argument, with a copy of its entry.
+    pub(super) fn find_tcp_socket(&self, call: &Call) -> Option<(File, Socket)> {
+        let file = self.threads[call.thread].duplicate(call.arguments[0]).ok()?;
+        let socket = self.network.as_ref()?.sockets.get(&file)?.clone();
+        Some((file, socket))
+    }
+
+    pub(super) fn use_tcp_socket(&mut self, call: &Call, file: File, socket: Socket) -> Action {
+        match call.number {
+            Sysno::bind => self.bind_tcp(call, &file, socket),
+            Sysno::listen => self.listen(&file, socket),
+            Sysno::connect => self.connect_tcp(call, file, socket),
+            Sysno::setsockopt => self.set_tcp_option(call, &file, socket),
+            Sysno::getsockopt => self.get_tcp_option(call, &file, &socket),
+            Sysno::getsockname => Ok(return_address(call, &socket, socket.own)),
+            _ => Ok(match socket.peer.filter(|_| self.is_connected(&file)) {
+                Some(peer) => return_address(call, &socket, peer),
+                None => Action::Fail(libc::ENOTCONN),
+            }),
+        }
+        .unwrap_or_else(fail)
+    }
+
+    /// Returns whether a connection has been accepted, and is not over.
+    pub(super) fn is_connected(&mut self, file: &File) -> bool {
+        names::read_peer(file)
+            .is_some_and(|peer| !peer.is_remote() || self.get_network().is_established(peer) == Some(true))
+    }
+
+    fn bind_tcp(&mut self, call: &Call, file: &File, socket: Socket) -> io::Result<Action> {
+        let encoded = read_encoded_address(call, call.arguments[1], call.arguments[2])?;
+        internet::bind(&socket.create_probe()?, &encoded, 0)?;
+        let Some(own) = internet::decode(&encoded) else { return Ok(Action::Fail(libc::EAFNOSUPPORT)) };
+        if self.find_remote(own).is_some() {
+            return Ok(Action::Fail(libc::EADDRNOTAVAIL));
+        }
+        if socket.own.port() != 0 {
+            return Ok(Action::Fail(libc::EINVAL));
+        }
+        self.get_network().sockets.bind(file, Socket { own, ..socket })?;
+        Ok(Action::Return(0))
+    }
+
+    /// Binds a socket to a free port, unless it has one.
+    fn ensure_bound(&mut self, file: &File, socket: Socket) -> io::Result<Socket> {
+        if socket.own.port() == 0 { self.get_network().sockets.bind(file, socket) } else { Ok(socket) }
+    }
+
+    fn listen(&mut self, file: &File, socket: Socket) -> io::Result<Action> {
+        if socket.peer.is_some() {
+            return Ok(Action::Fail(libc::EINVAL));
+        }
+        let socket = self.ensure_bound(file, socket)?;
+        let sockets = &mut self.get_network().sockets;
+        sockets.check_port(file, &socket)?;
+        sockets.insert(file, Socket { is_listening: true, ..socket });
+        Ok(Action::Execute)
+    }
+
+    fn connect_tcp(&mut self, call: &Call, file: File, socket: Socket) -> io::Result<Action> {
+        let encoded = read_encoded_address(call, call.arguments[1], call.arguments[2])?;
+        if encoded.len() >= 2 && internet::read_family(&encoded) == libc::AF_UNSPEC {
+            return Ok(self.deny("disconnecting a TCP socket with AF_UNSPEC", libc::EINVAL));
+        }
+        match names::read_peer(&file) {
+            Some(peer) if peer.is_remote() => return Ok(self.connect_again(peer)),
+            None if !socket.is_listening => {}
+            _ => return Ok(Action::Fail(libc::EISCONN)),
+        }
+        let Some(mut destination) = internet::decode(&encoded) else { return Ok(Action::Fail(libc::EINVAL)) };
+        if internet::read_family(&encoded) != socket.family {
+            return Ok(Action::Fail(libc::EAFNOSUPPORT));
+        }
+        if self.note_unreachable(destination) {
+            return Ok(Action::Fail(libc::ENETUNREACH));
+        }
+        let source = self.choose_source(destination);
+        if destination.ip().is_unspecified() {
+            destination.set_ip(source);
+        }
+        let mut socket = self.ensure_bound(&file, socket)?;
+        if socket.covers(source) {
+            socket.own.set_ip(source);
+        } else if socket.own.is_ipv4() != source.is_ipv4() {
+            return Ok(Action::Fail(libc::ENETUNREACH));
+        }
+        socket.peer = Some(destination);
+        if let Some(remote) = self.find_remote(destination) {
+            let network = self.get_network();
+            let peer = network.name_peer(&file, remote)?;
+            network.sockets.insert(&file, socket);
+            network.sockets.note_connection(&file, peer);
+            return self.connect_to_remote(file, peer);
+        }
+        self.connect_locally(call, &file, socket, destination)
+    }
+
+    fn choose_source(&mut self, destination: SocketAddr) -> IpAddr {
+        let own = self.get_network().address;
+        match destination.ip() {
+            IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+            host if host == own || self.find_remote(destination).is_some() => own.into(),
+            _ => Ipv4Addr::LOCALHOST.into(),
+        }
+    }
+
+    /// Connects within the machine. The result is known at once, so it is never `EINPROGRESS`.
+    fn connect_locally(
+        &mut self,
+        call: &Call,
+        file: &File,
+        socket: Socket,
+        destination: SocketAddr,
+    ) -> io::Result<Action> {
+        let sockets = &mut self.get_network().sockets;
+        let Some(listener) = sockets.find_listener(destination, socket.own.port()) else {
+            return Ok(Action::Fail(libc::ECONNREFUSED));
+        };
+        match names::connect(file, listener) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            result => {
+                result?;
+                sockets.insert(file, socket);
+                return Ok(Action::Return(0));
+            }
+        }
+        // The accept queue is full. Linux would drop the SYN, and send it again.
+        if !os::is_blocking(file) {
+            return Ok(
+                self.deny("a pending connection to a full accept queue of the same node", libc::EAGAIN)
+            );
+        }
+        call.rewind();
+        Ok(Action::Wait(Event::Retry, self.clock.after(10 * MILLISECOND)))
+    }
+
+    /// Executes an `accept` that no longer blocks, and adds the new socket to the table.
+    pub(super) fn accept_tcp(&mut self, call: &Call, listener: Socket) -> io::Result<()> {
+        let room = call.thread.read(call.arguments[2], 4); // the kernel overwrites it
+        let result = self.execute(call)?;
+        if result < 0 {
+            return Ok(());
+        }
+        let file = self.threads[call.thread].duplicate(result as u64)?;
+        let sockets = &mut self.get_network().sockets;
+        let (own, peer) = match names::read_peer(&file) {
+            Some(name) if name.is_remote() => {
+                sockets.note_connection(&file, name);
+                (name.peer.into(), name.own.into())
+            }
+            name => match name.and_then(|name| sockets.find_bound(name)) {
+                Some(client) => (client.peer.unwrap_or(listener.own), client.own),
+                None => (listener.own, listener.own),
+            },
+        };
+        let socket = Socket { own, peer: Some(peer), is_listening: false, ..listener };
+        inherit_options(&file, &socket);
+        if call.arguments[1] != 0 {
+            call.thread.write(call.arguments[2], &room);
+            return_address(call, &socket, peer);
+        }
+        sockets.insert(&file, socket);
+        Ok(())
+    }
+}
+
+/// Writes an address to the call's second argument, as far as it fits, and its length to the third.
+fn return_address(call: &Call, socket: &Socket, address: SocketAddr) -> Action {
+    let [_, place, size_place, ..] = call.arguments;
+    let Some(room) = call.thread.read_u32(size_place) else { return Action::Fail(libc::EFAULT) };
+    let encoded = internet::encode(socket.family, address);
+    call.thread.write(place, &encoded[..encoded.len().min(room as usize)]);
+    call.thread.write(size_place, &(encoded.len() as u32).to_ne_bytes());
+    Action::Return(0)
+}

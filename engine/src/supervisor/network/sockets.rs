@@ -1,0 +1,225 @@
+//! The table of the program's TCP sockets: the addresses and options that their Unix sockets cannot hold.
+//!
+//! The supervisor does not see `close`, so entries stay until the program ends. A socket that was bound is
+//! still open if its `Name` is taken.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
+
+use super::internet;
+use super::names::{self, Name};
+
+const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
+
+/// The arguments of a successful `setsockopt`.
+#[derive(Clone)]
+pub struct Setting {
+    pub level: i32,
+    pub option: i32,
+    pub value: Vec<u8>,
+}
+
+#[derive(Clone)]
+pub struct Socket {
+    /// `AF_INET` or `AF_INET6`. A socket of the second kind can have IPv4 addresses too.
+    pub family: i32,
+    pub own: SocketAddr,
+    pub peer: Option<SocketAddr>,
+    pub is_listening: bool,
+    /// The latest of each option, in the order in which they were set.
+    pub settings: Vec<Setting>,
+}
+
+impl Socket {
+    pub fn new(family: i32) -> Socket {
+        let own = internet::any_address(family);
+        Socket { family, own, peer: None, is_listening: false, settings: Vec::new() }
+    }
+
+    /// Returns an unconnected socket of the kernel with the same family and options. With it, the kernel
+    /// checks the arguments of a call, and supplies the defaults and the rounding of options.
+    pub fn create_probe(&self) -> io::Result<File> {
+        let probe = internet::create(self.family, libc::SOCK_STREAM, 0)?;
+        for setting in &self.settings {
+            _ = internet::set_option(&probe, setting.level, setting.option, &setting.value);
+        }
+        Ok(probe)
+    }
+
+    pub fn store(&mut self, setting: Setting) {
+        self.settings.retain(|old| (old.level, old.option) != (setting.level, setting.option));
+        self.settings.push(setting);
+    }
+
+    /// Returns an integer option, if the program has set it.
+    pub fn read_option(&self, level: i32, option: i32) -> Option<i32> {
+        self.read_field(level, option, 0)
+    }
+
+    /// Returns the seconds of `SO_LINGER`, if it is on.
+    #[allow(dead_code)]
+    pub fn read_linger(&self) -> Option<i32> {
+        self.read_field(libc::SOL_SOCKET, libc::SO_LINGER, 1).filter(|_| self.has_flag(libc::SO_LINGER))
+    }
+
+    fn read_field(&self, level: i32, option: i32, index: usize) -> Option<i32> {
+        let setting =
+            self.settings.iter().find(|setting| (setting.level, setting.option) == (level, option))?;
+        setting.value.get(4 * index..)?.first_chunk().copied().map(i32::from_ne_bytes)
+    }
+
+    fn has_flag(&self, option: i32) -> bool {
+        self.read_option(libc::SOL_SOCKET, option).is_some_and(|value| value != 0)
+    }
+
+    /// Returns whether its own address is `host`, or a wildcard that includes it.
+    pub fn covers(&self, host: IpAddr) -> bool {
+        let is_dual_stack = || self.read_option(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY).unwrap_or(0) == 0;
+        match self.own.ip() {
+            own if !own.is_unspecified() => own == host,
+            IpAddr::V4(_) => host.is_ipv4(),
+            IpAddr::V6(_) => host.is_ipv6() || is_dual_stack(),
+        }
+    }
+
+    /// Returns whether it cannot have the same port as `other`.
+    fn conflicts_with(&self, other: &Socket) -> bool {
+        let both_have = |option| self.has_flag(option) && other.has_flag(option);
+        let may_share =
+            both_have(libc::SO_REUSEPORT) || (both_have(libc::SO_REUSEADDR) && !other.is_listening);
+        !may_share && (self.covers(other.own.ip()) || other.covers(self.own.ip()))
+    }
+}
+
+#[derive(Default)]
+pub struct Sockets {
+    /// By the inode of the Unix socket.
+    entries: BTreeMap<u64, Socket>,
+    /// The name and the inode of each socket that was bound, by port.
+    ports: BTreeMap<u16, Vec<(Name, u64)>>,
+    /// The inode of the program's end of each connection to another machine, by the name of the other end.
+    connections: BTreeMap<Name, u64>,
+    /// The number of names so far. It makes those of sockets with the same address differ.
+    name_count: u16,
+    /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
+    last_port: u16,
+    /// Whether UDP sockets are the kernel's own. Under earlier rules, they are Unix sockets too.
+    pub has_real_udp: bool,
+}
+
+impl Sockets {
+    /// Prepares the machine with this address for the rules of `has_linux_calls`.
+    pub fn start(&mut self, host: Ipv4Addr) -> io::Result<()> {
+        if std::mem::replace(&mut self.has_real_udp, true) { Ok(()) } else { internet::add_to_loopback(host) }
+    }
+
+    pub fn clear(&mut self) {
+        *self = Sockets { last_port: self.last_port, has_real_udp: self.has_real_udp, ..Sockets::default() };
+    }
+
+    pub fn insert(&mut self, file: &File, socket: Socket) {
+        self.entries.insert(identify(file), socket);
+    }
+
+    pub fn get(&self, file: &File) -> Option<&Socket> {
+        self.entries.get(&identify(file))
+    }
+
+    /// Returns the socket that was bound with this name, even if it has been closed.
+    pub fn find_bound(&self, name: Name) -> Option<&Socket> {
+        let (_, inode) = self.ports.get(&name.own.port())?.iter().rfind(|(other, _)| *other == name)?;
+        self.entries.get(inode)
+    }
+
+    /// Returns the program's end of a connection to another machine, even if it has been closed. An incoming
+    /// connection has none until the program accepts it.
+    #[allow(dead_code)]
+    pub fn find_connection(&self, peer: Name) -> Option<&Socket> {
+        self.entries.get(self.connections.get(&peer)?)
+    }
+
+    pub fn note_connection(&mut self, file: &File, peer: Name) {
+        self.connections.insert(peer, identify(file));
+    }
+
+    /// Calls `bind` with one ephemeral port after another, until one is free. They come from a counter, and
+    /// so are the same in each run.
+    pub fn try_ports<T>(&mut self, mut bind: impl FnMut(&mut Self, u16) -> io::Result<T>) -> io::Result<T> {
+        for _ in EPHEMERAL_PORTS {
+            let next = self.last_port + 1;
+            self.last_port = if EPHEMERAL_PORTS.contains(&next) { next } else { EPHEMERAL_PORTS.start };
+            match bind(self, self.last_port) {
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
+                result => return result,
+            }
+        }
+        Err(io::Error::from_raw_os_error(libc::EADDRINUSE))
+    }
+
+    /// Binds a socket to `socket.own`, and returns its new entry. The port 0 stands for any that is free.
+    pub fn bind(&mut self, file: &File, mut socket: Socket) -> io::Result<Socket> {
+        if socket.own.port() == 0 {
+            return self.try_ports(|sockets, port| {
+                if sockets.list_bound(port).any(|(name, ..)| names::is_taken(name)) {
+                    return Err(io::Error::from_raw_os_error(libc::EADDRINUSE));
+                }
+                socket.own.set_port(port);
+                sockets.bind(file, socket.clone())
+            });
+        }
+        self.check_port(file, &socket)?;
+        self.name_count = self.name_count.wrapping_add(1);
+        let name = Name::numbered(socket.own.port(), self.name_count);
+        names::bind(file, name)?;
+        self.ports.entry(socket.own.port()).or_default().push((name, identify(file)));
+        self.insert(file, socket.clone());
+        Ok(socket)
+    }
+
+    /// Fails if another open socket keeps this one from binding to its address, or from listening there.
+    pub fn check_port(&self, file: &File, socket: &Socket) -> io::Result<()> {
+        let own_inode = identify(file);
+        let mut others = self.list_bound(socket.own.port()).filter(|(_, inode, _)| *inode != own_inode);
+        if others.any(|(name, _, other)| socket.conflicts_with(other) && names::is_taken(name)) {
+            return Err(io::Error::from_raw_os_error(libc::EADDRINUSE));
+        }
+        Ok(())
+    }
+
+    fn list_bound(&self, port: u16) -> impl Iterator<Item = (Name, u64, &Socket)> {
+        let bound = self.ports.get(&port).into_iter().flatten();
+        bound.map(|(name, inode)| (*name, *inode, &self.entries[inode]))
+    }
+
+    /// Returns the listener that gets a connection to `destination`, as Linux chooses it: one with that very
+    /// address comes before a wildcard, and those that share an address get connections by their source port.
+    pub fn find_listener(&self, destination: SocketAddr, source_port: u16) -> Option<Name> {
+        let mut listeners: Vec<_> = self
+            .list_bound(destination.port())
+            .filter(|(name, _, socket)| {
+                socket.is_listening && socket.covers(destination.ip()) && names::is_taken(*name)
+            })
+            .map(|(name, _, socket)| (socket.own.ip().is_unspecified(), name))
+            .collect();
+        let best = listeners.iter().map(|(is_wildcard, _)| *is_wildcard).min()?;
+        listeners.retain(|(is_wildcard, _)| *is_wildcard == best);
+        Some(listeners[usize::from(source_port) % listeners.len()].1)
+    }
+
+    /// Calls `connect` with the name of the listener for a connection from another machine.
+    pub fn try_listener<T>(&self, peer: Name, connect: impl Fn(Name) -> io::Result<T>) -> io::Result<T> {
+        match self.find_listener(peer.peer.into(), peer.own.port()) {
+            Some(name) => connect(name),
+            // Under the rules before `has_linux_calls`, the table is empty, and the name is the address.
+            None => super::try_receivers(peer.peer, connect),
+        }
+    }
+}
+
+fn identify(file: &File) -> u64 {
+    file.metadata().map_or(0, |metadata| metadata.ino())
+}
