@@ -1670,12 +1670,15 @@ class Supervisor:
         """Make all files durable as they are."""
     def serve_turns(self, descriptor: int) -> bytes:
         """Serve the requests for turns on a `Connection`, and return the first other message."""
+    def log_calls(self) -> None: ...
+    def take_call_log(self) -> bytes: ...
     def take_caveats(self) -> dict[str, Any]:
         """Return the fields of the `Caveats` since the last call."""
     def kill(self) -> None: ...
     def lose_power(self, seed: int) -> int:
         """Kill the program, discard a seeded part of what it has not synced, and count the losses."""
 
+def share_code_searches() -> None: ...
 def enter_namespaces() -> None:
     """Enter new namespaces for mounts and the network. The next child is process 1 in them."""
 

@@ -89,6 +89,16 @@ impl Supervisor {
         Ok(fields)
     }
 
+    /// Begins to log the trapped calls.
+    fn log_calls(&mut self) {
+        self.0.call_log = Some(Vec::new());
+    }
+
+    /// Ends the log, and returns it.
+    fn take_call_log(&mut self) -> Vec<u8> {
+        self.0.call_log.take().unwrap_or_default()
+    }
+
     fn kill(&mut self) {
         self.0.kill();
     }
@@ -116,8 +126,15 @@ fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<(
     Ok(isolation::set_up_namespaces(&folders, &visible)?)
 }
 
+/// Lets the supervisors that are forked from this process search each program for `rdrand` only once.
+#[pyfunction]
+fn share_code_searches() -> PyResult<()> {
+    Ok(supervisor::rdrand::share_code_searches()?)
+}
+
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<Supervisor>()?;
+    module.add_function(wrap_pyfunction!(share_code_searches, module)?)?;
     module.add_function(wrap_pyfunction!(enter_namespaces, module)?)?;
     module.add_function(wrap_pyfunction!(set_up_namespaces, module)?)
 }

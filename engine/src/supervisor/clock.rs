@@ -25,7 +25,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
-use super::os::{check, own};
+use super::os::{check, create_memory_file, own};
 use super::tracee::Tracee;
 use crate::util::random::Random;
 
@@ -115,7 +115,7 @@ impl Clock {
         // SAFETY: the descriptors are new, and this process has opened too few files to own the fixed one.
         // The mapping is never removed, and any bytes are a valid `Page`.
         unsafe {
-            let original = own("memfd_create", libc::memfd_create(c"clock".as_ptr(), libc::MFD_CLOEXEC))?;
+            let original = create_memory_file(c"clock")?;
             let file = own("dup2", libc::dup2(original.as_raw_fd(), SHARED_DESCRIPTOR))?;
             file.write_all_at(&dscheck_clock_gettime, PAGE_SIZE)?;
             let (size, access) = (size_of::<Page>(), libc::PROT_READ | libc::PROT_WRITE);

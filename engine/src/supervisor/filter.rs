@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! if the architecture is not x86-64: kill the process
-//! if the call is a shared mmap of a file: stop
+//! if the call is an executable or a shared mmap of a file: stop
 //! if the call is in the list: allow it
 //! stop
 //! ```
@@ -45,12 +45,19 @@ const DETERMINISTIC: &[Sysno] = &[
 /// These are deterministic too, but a simulated network has to translate them.
 const SOCKET_QUERIES: &[Sysno] = &[getsockname, getpeername, getsockopt, setsockopt];
 
+/// These show or change the times of files and other state of the host, so they stop under `hides_host`.
+#[rustfmt::skip]
+const STATUS_CALLS: &[Sysno] = &[
+    stat, fstat, lstat, newfstatat, statx, statfs, fstatfs, chmod, fchmod, fchmodat, chown, fchown, fchownat,
+];
+
 /// Returns the filter. `has_network` means that the program's sockets use the simulated network.
 pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     if has_network && rules.has_linux_calls {
         allowed.retain(|call| *call != listen);
     }
+    allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
     let skip_if_equal = |value: u32, count: usize| sock_filter {
@@ -63,6 +70,25 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
         statement(BPF_RET, libc::SECCOMP_RET_KILL_PROCESS),
         load(std::mem::offset_of!(libc::seccomp_data, nr)),
     ];
+    if rules.hides_host {
+        // Code from a file may contain `rdrand`. Each jump leads to the last instruction of this block.
+        let argument =
+            |index: usize| load(std::mem::offset_of!(libc::seccomp_data, args) + index * size_of::<u64>());
+        let test_bit = |bit: i32, jt: u8, jf: u8| sock_filter {
+            jt,
+            jf,
+            ..statement(BPF_JMP | libc::BPF_JSET, bit as u32)
+        };
+        program.extend([
+            sock_filter { jf: 5, ..skip_if_equal(mmap.id() as u32, 0) },
+            argument(2),
+            test_bit(libc::PROT_EXEC, 0, 3),
+            argument(3),
+            test_bit(libc::MAP_ANONYMOUS, 1, 0),
+            statement(BPF_RET, libc::SECCOMP_RET_TRACE),
+            load(std::mem::offset_of!(libc::seccomp_data, nr)),
+        ]);
+    }
     if rules.journals_names {
         // A write to a shared mapping changes the file without a system call, so the simulated disk must know
         // which files are mapped in that way. They have MAP_SHARED set, and MAP_ANONYMOUS clear.

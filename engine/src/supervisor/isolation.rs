@@ -12,7 +12,6 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use super::os::{self, check};
@@ -55,7 +54,7 @@ pub fn set_up_namespaces(folders: &[PathBuf], visible: &[PathBuf]) -> io::Result
     // hidden under an empty one. An error is ignored, because the folder need not exist.
     _ = mount(none, Path::new("/sys/fs/cgroup"), c"tmpfs", libc::MS_RDONLY, c"");
     // The new mounts will hide the visible entries, so they are opened first, and mounted again afterwards.
-    let open = |path| File::options().read(true).custom_flags(libc::O_PATH).open(path).ok();
+    let open = |path| os::open_handle(path, true).ok();
     let originals: Vec<_> = visible.iter().filter_map(|path| Some((path, open(path)?))).collect();
     for folder in folders {
         mount(none, folder, c"tmpfs", 0, TMPFS_OPTIONS)?;

@@ -4,7 +4,7 @@
 //! 2. The child waits for one byte on its standard input, which comes once it is traced. It then makes
 //!    `rdtsc` fault, installs the seccomp filter, and executes the program.
 //! 3. After this and each later `exec`, `prepare_new_image` replaces the random bytes that the kernel passes
-//!    (`AT_RANDOM`), and redirects the vDSO's reads of the time to the virtual clock.
+//!    (`AT_RANDOM`), patches `rdrand`, and redirects the vDSO's reads of the time to the virtual clock.
 //!
 //! The program runs under ptrace, and the filter stops it at the system calls that the supervisor simulates.
 //! The *virtual clock* is the simulated time. It lies in pages that the supervisor shares with the program,
@@ -19,7 +19,7 @@ use super::clock::{self, SHARED_ADDRESS, SHARED_DESCRIPTOR, SHARED_SIZE};
 use super::os::check;
 use super::thread::SYSCALL_INSTRUCTION;
 use super::tracee::{self, Stop, Tracee};
-use super::{Supervisor, filter};
+use super::{Supervisor, filter, rdrand};
 
 /// The value of the register `cs` in a 64-bit program.
 const CODE_SEGMENT_64_BIT: u64 = 0x33;
@@ -92,6 +92,9 @@ impl Supervisor {
         self.wait_for_stop(thread)?;
         if thread.registers().cs != CODE_SEGMENT_64_BIT {
             return Err(io::Error::other("32-bit programs cannot be simulated; use --real-time"));
+        }
+        if self.rules.hides_host {
+            rdrand::patch_new_image(thread);
         }
         let mut entry = find_auxiliary_vector(thread).ok_or(io::Error::other("its memory cannot be read"))?;
         while let Some([key, value]) = thread.read_words(entry) {

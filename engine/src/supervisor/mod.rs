@@ -14,6 +14,7 @@
 //! * `watchdog` and `spinning` switch away from a thread that makes no system call;
 //! * `processes` follows the starts and ends of threads;
 //! * `network` carries the connections of a server to other machines;
+//! * `rdrand` seeds the processor's random numbers, and `inodes` keeps the times of files;
 //! * `disk` keeps what would survive a power loss.
 //!
 //! `thread` has the state of each thread, and `tracee` and `os` wrap the kernel's interfaces. A supervisor
@@ -23,11 +24,13 @@ mod calls;
 mod clock;
 mod disk;
 mod filter;
+mod inodes;
 pub mod isolation;
 mod launch;
 mod network;
 mod os;
 mod processes;
+pub mod rdrand;
 mod rules;
 mod scheduler;
 mod spinning;
@@ -45,9 +48,11 @@ use std::path::PathBuf;
 
 use crate::util::random::Random;
 use calls::disk_errors::DiskErrors;
+use calls::host::Host;
 use calls::timers::Timer;
 use clock::Clock;
 use disk::{Disk, SparedFiles};
+use inodes::Inodes;
 use network::Network;
 pub use rules::Rules;
 use scheduler::Schedule;
@@ -82,6 +87,10 @@ pub struct Supervisor {
     clock: Clock,
     disk: Disk,
     disk_errors: DiskErrors,
+    inodes: Inodes,
+    host: Host,
+    /// The text of `calls::log`; `None` if calls are not logged.
+    pub call_log: Option<Vec<u8>>,
     watchdog: Watchdog,
     pub caveats: Caveats,
     streams: Streams,
@@ -126,6 +135,9 @@ impl Supervisor {
             is_isolated,
             rules: Rules::default(),
             clock: Clock::new()?,
+            inodes: Inodes::new(folders.clone(), is_isolated),
+            host: Host::default(),
+            call_log: None,
             disk: Disk::new(folders),
             disk_errors: DiskErrors::default(),
             watchdog: Watchdog::start(),
@@ -176,6 +188,9 @@ impl Supervisor {
         if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls) {
             network.sockets.start(network.address)?;
         }
+        if rules.hides_host {
+            self.prepare_host();
+        }
         self.roots.clear();
         self.add_program(command, environment)
     }
@@ -220,6 +235,7 @@ impl Supervisor {
     /// and names that this affects.
     pub fn lose_power(&mut self, seed: u64) -> io::Result<usize> {
         self.kill();
+        self.host.boot_id = None;
         self.disk.lose_power(seed, &mut self.caveats.spared_files)
     }
 }

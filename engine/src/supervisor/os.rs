@@ -1,9 +1,11 @@
 //! Safe wrappers for system calls of the supervisor itself that the standard library lacks.
 
+use std::ffi::CStr;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
-use std::path::PathBuf;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
 
 /// Turns the result -1 into an error that names the call.
 pub fn check(call: &str, result: impl Into<i64>) -> io::Result<i64> {
@@ -32,6 +34,18 @@ pub fn pipe() -> io::Result<(File, File)> {
         check("pipe2", libc::pipe2(ends.as_mut_ptr(), libc::O_CLOEXEC))?;
         Ok((File::from_raw_fd(ends[0]), File::from_raw_fd(ends[1])))
     }
+}
+
+/// Returns a new file that is only in memory. The name is for /proc.
+pub fn create_memory_file(name: &CStr) -> io::Result<File> {
+    // SAFETY: the pointer is to a C string, and the descriptor is new.
+    unsafe { own("memfd_create", libc::memfd_create(name.as_ptr(), libc::MFD_CLOEXEC)) }
+}
+
+/// Returns a descriptor that only refers to a file of any kind (`O_PATH`). Opening it has no effect on the file.
+pub fn open_handle(path: &Path, follows_link: bool) -> io::Result<File> {
+    let flags = if follows_link { libc::O_PATH } else { libc::O_PATH | libc::O_NOFOLLOW };
+    File::options().read(true).custom_flags(flags).open(path)
 }
 
 /// Returns whether one of `poll`'s events, an error or the end of the file is pending.

@@ -159,11 +159,17 @@ impl Supervisor {
             Stop::Clone => _ = self.add_child(id)?,
             Stop::Vfork => self.threads[id].state = State::InVfork(self.add_child(id)?),
             Stop::Exec => self.handle_exec(process)?,
-            // `rdtsc` would read the real time, so it is set to fault, and is emulated. Any other signal is
-            // delivered when the thread is next resumed.
+            // `rdtsc` would read the real time, so it is set to fault, and is emulated, like `rdrand`. Any
+            // other signal is delivered when the thread is next resumed.
             Stop::Signal(libc::SIGSEGV) if self.emulate_cycle_counter(id) => {}
+            Stop::Signal(libc::SIGILL) if self.rules.hides_host && self.emulate_rdrand(id) => {
+                self.count_call(id)
+            }
             Stop::Signal(signal) => self.threads[id].next_signal = signal,
             Stop::Exit(_) => self.wait_for_end(process)?, // `exit_thread` handles the end of a single thread
+            Stop::Interrupt if self.watchdog.has_preempted => {
+                self.log_event(id, || format!("is preempted in real time at {:#x}", id.registers().rip));
+            }
             Stop::CallExit | Stop::Interrupt => {}
         }
         Ok(())

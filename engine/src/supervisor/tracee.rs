@@ -11,7 +11,7 @@ use std::fs::{self, File};
 use std::io;
 use std::mem::zeroed;
 use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use libc::user_regs_struct as Registers;
 
@@ -172,6 +172,22 @@ impl Tracee {
     pub fn read_path(self, address: u64) -> PathBuf {
         let bytes = self.read(address, libc::PATH_MAX as usize);
         OsStr::from_bytes(bytes.split(|&byte| byte == 0).next().unwrap_or_default()).into()
+    }
+
+    /// Returns the path by which the supervisor reaches what this thread calls `path`.
+    ///
+    /// A relative path starts at the descriptor `folder`, which may be `AT_FDCWD`. An empty one means `folder`.
+    pub fn locate(self, folder: i32, path: &Path) -> PathBuf {
+        let own = PathBuf::from(format!("/proc/{}", self.0));
+        let aliases = [("/proc/self", ""), ("/proc/thread-self", ""), ("/dev/fd", "fd")];
+        if let Some((rest, place)) =
+            aliases.iter().find_map(|(alias, place)| Some((path.strip_prefix(alias).ok()?, place)))
+        {
+            return own.join(place).join(rest);
+        }
+        let start =
+            own.join(if folder == libc::AT_FDCWD { "cwd".to_owned() } else { format!("fd/{folder}") });
+        if path.as_os_str().is_empty() { start } else { start.join(path) }
     }
 
     /// Writes to the thread's memory. Does nothing for a null pointer, which omits an optional result.

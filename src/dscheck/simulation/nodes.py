@@ -41,7 +41,7 @@ _BOOT_INTERVAL: Final = 3 * MILLISECOND
 _MIN_LOOKAHEAD: Final = 200 * MICROSECOND
 _MAX_LOOKAHEAD: Final = 10 * MILLISECOND
 """The most that a turn may run ahead of the run's clock."""
-_KEPT_LOG_BYTES: Final = 2**20
+KEPT_LOG_BYTES: Final = 2**20
 
 
 @dataclass(slots=True, eq=False)
@@ -337,7 +337,7 @@ class Node:
         for chunk in turn.log:
             self.log.append(chunk)
             self._log_size += len(chunk.data)
-            while self._log_size - len(self.log[0].data) >= _KEPT_LOG_BYTES:
+            while self._log_size - len(self.log[0].data) >= KEPT_LOG_BYTES:
                 self._log_size -= len(self.log.popleft().data)
         self._surroundings.meter.add(
             self.name, turn.time, sum(len(chunk.data) for chunk in turn.output + turn.log)

@@ -180,6 +180,7 @@ class Execution:
                 isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
             ),
             log_chunks={name: list(node.log) for name, node in world.nodes.items()},
+            call_logs={name: node.machine.call_log for name, node in world.nodes.items()},
             files=files,
             disk_events=world.surroundings.disk_events,
             failure=failure,

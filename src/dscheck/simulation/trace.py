@@ -11,8 +11,9 @@ violation.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
@@ -44,6 +45,11 @@ class Message:
     """The `type` of its body, followed by its flags, such as `vote granted=true`."""
     is_late_reply: bool = False
     """Whether it answers a request that the receiver sent before it was killed and restarted."""
+
+    def to_json_line(self) -> bytes:
+        """Return a line of messages.jsonl. `line` is JSON already, so it is spliced in without parsing."""
+        fields = {name: getattr(self, name) for name in ("sent", "received", "fate", "sender")}
+        return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], self.line.strip())
 
 
 class DiskEvent(NamedTuple):
@@ -95,6 +101,8 @@ class Run:
     """The number of the plan's calls that found no idle client."""
     log_chunks: Mapping[str, Sequence[Chunk]]
     """The last writes of each node to its standard error, each with its time."""
+    call_logs: Mapping[str, bytes] = field(default_factory=dict)
+    """The system calls of each node, if they were logged in order to compare two runs."""
     files: Mapping[str, Mapping[str, bytes]]
     """The files that each node left, by their relative paths."""
     disk_events: Sequence[DiskEvent] = ()

@@ -47,6 +47,9 @@ impl Supervisor {
             let sizes = buffers.map(|(address, size)| self.write_entropy(call.thread, address, size));
             return Action::Return(sizes.sum());
         }
+        if self.rules.hides_host && metadata.is_file() {
+            self.prepare_read(call.thread, &file, &metadata);
+        }
         self.wait_until_ready(call, file, POLLIN)
     }
 

@@ -132,6 +132,10 @@ impl Supervisor {
     /// Notes a change of a file's content, and gives the file the virtual time as its modification time.
     pub(super) fn note_change(&mut self, file: &File) {
         self.note_crash_point();
+        if self.rules.hides_host {
+            self.inodes.refresh(file, self.read_timestamp());
+            return;
+        }
         // With the kernel's real time, a new file would look years old to the program. An isolated node can
         // write only files of its own. Any other node may write the user's files, whose times must stay real.
         if self.is_isolated || fs::read_link(os::link_to(file)).is_ok_and(|path| self.disk.contains(&path)) {

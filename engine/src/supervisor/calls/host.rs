@@ -1,21 +1,66 @@
 //! Entropy, and the properties of the host, which must not differ between runs or computers.
 //!
 //! `getrandom` returns bytes from the seed, and every program sees four cores and 4 GiB of memory.
+//! `dispatch_hiding_host` also passes calls to the modules that hide the host's /proc and its file times.
+
+use std::collections::HashMap;
+use std::io;
+use std::path::PathBuf;
 
 use syscalls::Sysno;
 
 use super::{Action, MAX_TRANSFER};
-use crate::supervisor::Supervisor;
-use crate::supervisor::clock::SECOND;
+use crate::supervisor::clock::{SECOND, Time};
 use crate::supervisor::thread::Call;
 use crate::supervisor::tracee::Tracee;
+use crate::supervisor::{Supervisor, rdrand};
 
 /// With a single core, a runtime would have one worker thread. That hides races, and a program that blocks
 /// this thread would deadlock.
-const CORE_COUNT: u32 = 4;
-const MEMORY_BYTES: i64 = 4 << 30;
+pub const CORE_COUNT: u32 = 4;
+pub const MEMORY_BYTES: i64 = 4 << 30;
+
+/// What /proc shows of the simulated machine, beside its clock.
+#[derive(Default)]
+pub struct Host {
+    /// It is drawn at its first use after each power loss.
+    pub boot_id: Option<String>,
+    /// The uptime at the last start of the program.
+    pub start_uptime: Time,
+    /// The path for which each file of `proc_files` stands, by its device and inode.
+    pub replaced_files: HashMap<(u64, u64), PathBuf>,
+}
 
 impl Supervisor {
+    /// Prepares /proc and the times of the files for a start of the program.
+    pub(in crate::supervisor) fn prepare_host(&mut self) {
+        self.host.start_uptime = self.clock.read(libc::CLOCK_BOOTTIME);
+        self.host.replaced_files.clear();
+        self.inodes.take_stock(self.read_timestamp());
+    }
+
+    /// Handles the calls that would show the host's state, and has all others handled by `dispatch`.
+    pub(super) fn dispatch_hiding_host(&mut self, call: &Call) -> io::Result<Action> {
+        use Sysno::*;
+        match call.number {
+            stat | lstat | fstat | newfstatat | statx => self.read_status(call),
+            statfs | fstatfs => self.read_file_system(call),
+            mmap if call.arguments[3] as i32 & libc::MAP_SHARED == 0 => self.map_code(call),
+            open | openat => self.open_proc_file(call)?.map_or_else(|| self.dispatch_and_stamp(call), Ok),
+            _ => self.dispatch_and_stamp(call),
+        }
+    }
+
+    /// Handles a private `mmap` of a file, which is trapped only if it is executable.
+    fn map_code(&mut self, call: &Call) -> io::Result<Action> {
+        let [_, size, _, _, descriptor, offset] = call.arguments;
+        let file = self.threads[call.thread].duplicate(descriptor);
+        if let (Ok(address), Ok(file)) = (u64::try_from(self.execute(call)?), file) {
+            rdrand::patch_mapping(call.thread, &file, address, size, offset);
+        }
+        Ok(Action::Done)
+    }
+
     /// Writes seeded random bytes, and returns their number.
     pub(in crate::supervisor) fn write_entropy(&mut self, thread: Tracee, address: u64, size: u64) -> i64 {
         let words = std::iter::repeat_with(|| self.entropy.bits().to_le_bytes());

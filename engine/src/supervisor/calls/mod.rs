@@ -25,11 +25,15 @@ mod descriptors;
 pub mod disk_errors;
 mod early_sockets;
 mod file_names;
+mod file_status;
 mod file_syncs;
 mod file_writes;
 mod files;
 mod futex;
-mod host;
+pub mod host;
+mod log;
+mod proc_files;
+mod proc_text;
 mod signals;
 mod socket_options;
 mod sockets;
@@ -71,7 +75,9 @@ impl Supervisor {
             return self.run_to_next_stop(id);
         };
         let call = Call::new(id, number, registers);
-        let action = self.dispatch(&call)?;
+        self.log_call(&call);
+        let action =
+            if self.rules.hides_host { self.dispatch_hiding_host(&call)? } else { self.dispatch(&call)? };
         // A call such as `ppoll` may have a signal mask of its own, which can unblock a signal that is
         // pending already. `may_have_signal` makes `end_wait` look for one.
         if matches!(action, Action::Wait(..)) {

@@ -10,14 +10,11 @@ use std::net::{SocketAddr, SocketAddrV4};
 use syscalls::Sysno;
 
 use super::Action;
+use super::proc_files::is_usage_file;
 use super::udp::is_internet_socket;
 use crate::supervisor::Supervisor;
 use crate::supervisor::network::{Network, names};
 use crate::supervisor::thread::Call;
-
-/// The files in a process's folder of /proc that show its real use of time and memory. That differs from run
-/// to run, so they are hidden.
-const USAGE_FILES: [&str; 3] = ["/stat", "/statm", "/smaps"];
 
 impl Supervisor {
     /// Returns None for a call that is handled as on any other machine.
@@ -25,7 +22,7 @@ impl Supervisor {
         use Sysno::*;
         let second = call.arguments[1];
         Ok(Some(match call.number {
-            open | openat if is_usage_file(call) => Action::Fail(libc::ENOENT),
+            open | openat if !self.rules.hides_host && is_usage_file(call) => Action::Fail(libc::ENOENT),
             // A `signalfd` shows the signals of the thread that polls it, so the supervisor cannot poll it in
             // the thread's place. It notes the set of signals instead.
             signalfd | signalfd4 => {
@@ -128,14 +125,4 @@ pub(super) fn is_datagram(socket: &File) -> bool {
 pub(super) fn read_address(call: &Call, place: u64) -> Option<SocketAddrV4> {
     let bytes = call.thread.read_words::<1>(place)?[0].to_ne_bytes();
     (bytes[..2] == [libc::AF_INET as u8, 0]).then(|| names::decode_address(&bytes[2..]))
-}
-
-/// Returns whether an `open` names one of `USAGE_FILES`. The count of slashes excludes `/proc/stat`.
-fn is_usage_file(call: &Call) -> bool {
-    let place = call.arguments[usize::from(call.number == Sysno::openat)];
-    if call.thread.read(place, 6) != b"/proc/" {
-        return false;
-    }
-    let path = call.thread.read_path(place).to_string_lossy().into_owned();
-    path.matches('/').count() > 2 && USAGE_FILES.iter().any(|name| path.ends_with(name))
 }

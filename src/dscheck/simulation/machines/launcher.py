@@ -147,6 +147,7 @@ def write_files(root: str, entries: Mapping[str, tuple[int, bytes]], owner: tupl
 
 def _launch_machines(engine: ModuleType) -> None:
     """Fork a process for each connection that arrives, and at the end wait for all of them."""
+    engine.share_code_searches()
     control = socket.socket(fileno=0)
     while descriptors := socket.recv_fds(control, 1, 1)[1]:
         with socket.socket(fileno=descriptors[0]) as stream:

@@ -95,6 +95,8 @@ class Machine(ABC):
         self.rules = find_rules()
         """The rules of the run's plan. Set them before the first start."""
         self.caveats = Caveats()
+        self.call_log = b""
+        """Its system calls, if the host `logs_calls`. `read_files` fetches them."""
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
         self.stops_at_tearable_write = False
@@ -165,6 +167,8 @@ class Host(ABC):
     """Whether time is simulated. Otherwise a run must follow the real clock, and does not repeat."""
     is_isolated: bool = False
     """Whether each machine has its own process ids, /tmp and network, and can write no other files."""
+    logs_calls: bool = False
+    """Whether new machines log their system calls, which only those in virtual time can."""
 
     @abstractmethod
     def create_machine(self) -> Machine:

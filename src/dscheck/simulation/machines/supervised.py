@@ -150,6 +150,8 @@ class SupervisedHost(Host):
             socket.send_fds(self._control, [b"."], [supervisor_end.fileno()])
         configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
+        if self.logs_calls:
+            machine.log_calls()
         self._machines = [*(other for other in self._machines if not other.is_closed), machine]
         return machine
 
@@ -186,6 +188,9 @@ class SupervisedMachine(Machine):
             return self._connection.receive()
         except OSError:
             return b""
+
+    def log_calls(self) -> None:
+        self._request("log a node's system calls", ("log_calls", ()))
 
     def start(self, seed: int) -> None:
         """Start the program. `seed` determines its entropy and schedule."""
@@ -258,6 +263,7 @@ class SupervisedMachine(Machine):
 
     def read_files(self) -> dict[str, bytes]:
         self.kill()
+        self.call_log += self._request("log a node's system calls", ("take_call_log", ()))
         files, unread = self._request("read a node's files", ("read_files", ()))
         self._note_unread_files(unread)
         return dict(files)

@@ -124,7 +124,7 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
     (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
     (folder / "history.jsonl").write_bytes(run.history)
     with (folder / "messages.jsonl").open("wb") as file:
-        file.writelines(map(_format_message, run.messages))
+        file.writelines(map(Message.to_json_line, run.messages))
     for node, log in run.logs.items():
         (folder / f"{node}.log").write_bytes(log)
 
@@ -148,12 +148,6 @@ def _describe_unsaved(reasons: Mapping[str, str]) -> Iterator[str]:
     for reason in dict.fromkeys(reasons.values()):
         paths = [escape_unprintable(path) for path in reasons if reasons[path] == reason]
         yield f"could not save {join_first(paths)}: {reason}"
-
-
-def _format_message(message: Message) -> bytes:
-    """Return a line of messages.jsonl. The message is JSON already, so it is spliced in without parsing."""
-    fields = {name: getattr(message, name) for name in ("sent", "received", "fate", "sender")}
-    return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], message.line.strip())
 
 
 def read_run(folder: Path) -> SavedRun:

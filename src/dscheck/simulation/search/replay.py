@@ -20,6 +20,7 @@ from pathlib import Path
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.report.tree import Fact
 from dscheck.common.verdict import Verdict
+from dscheck.simulation.search.differences import compare_with_saved
 from dscheck.simulation.search.folder import SavedRun, check_new_folder, read_run, save_run
 from dscheck.simulation.search.result import Simulation, build_result, qualify_failure
 from dscheck.simulation.search.starting import require_start
@@ -100,6 +101,8 @@ def replay_folder(
     tally.add(Summary.of(trial, setup.workload))
     tally.undecided.clear()  # the sentence has the reason
     result = Replay(**vars(build_result(runner, tally, trial, budget.elapsed())), _saved=saved)
+    if runner.host.is_virtual and trial.run.digest != saved.digest:
+        result = replace(result, difference=compare_with_saved(folder, trial.run))
     if not result.failure:  # a shrunk plan is not meant to cover every function and fault
         result = replace(result, account=replace(result.account, untested=()))
     return save_run(result, into) if into else result

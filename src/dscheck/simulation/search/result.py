@@ -30,6 +30,7 @@ from dscheck.common.stored import SIMULATION
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import SECOND
 from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failed_run import FailedRun, explain_failure, list_fault_facts
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.tally import Tally
@@ -56,6 +57,8 @@ class Simulation(Outcome):
     """The number of seeds that were run twice, as a test that runs repeat exactly."""
     differing: tuple[int, ...]
     """Those of them that did not repeat exactly."""
+    difference: Difference | None = None
+    """If two runs of a plan differed, the first system call, message or line that did."""
     real_time_reason: str
     """Why the runs were in real time; empty if time was simulated."""
     account: Account
@@ -144,6 +147,8 @@ class Simulation(Outcome):
         if not self.account.strict:  # otherwise the warnings are among the doubts
             reasons = {doubt.reason for doubt in self.account.doubts}
             yield from (Fact.warning(text) for text in self.account.warnings if text not in reasons)
+        if self.difference:
+            yield from self.difference.list_facts()
 
     def _list_next_steps(self) -> Iterator[Fact]:
         if self.undecided and (self.failure or not self.folder):
@@ -190,6 +195,7 @@ class Simulation(Outcome):
             "undecided": [{"seed": seed, "reason": reason} for seed, reason in self.undecided.items()],
             "repeated": self.repeated,
             "differing": list(self.differing),
+            "difference": self.difference.to_json() if self.difference else None,
             "real_time_reason": self.real_time_reason or None,
             "stop": self.stop or None,
             "account": self.account.to_json(),
@@ -227,6 +233,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         undecided={seed: doubt.reason for seed, doubt in tally.undecided.items()},
         repeated=tally.repeated,
         differing=tuple(tally.differing),
+        difference=tally.difference,
         real_time_reason=runner.real_time_reason,
         account=account,
         caveats=tally.caveats,

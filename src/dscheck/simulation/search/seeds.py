@@ -33,6 +33,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.jobs import ProcessPool, can_fork
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.simulation.search.affinity import list_cores, pin
+from dscheck.simulation.search.differences import compare_runs
 from dscheck.simulation.search.series import Draft, Parent, Seeds
 from dscheck.simulation.search.starting import StartError
 from dscheck.simulation.search.tally import Summary, Tally
@@ -47,25 +48,29 @@ _REPEAT_INTERVAL: Final = 20
 
 def run_draft(runner: Runner, budget: Budget, first_seed: int, draft: Draft) -> Summary:
     """Run and check one seed. A DscheckError or the time limit gives a summary too, and is not raised."""
-    seed, repeats, usual_calls = draft.plan.seed, None, runner.setup.settings.calls
-    runner = runner.with_settings(draft.settings)
+    seed, usual_calls = draft.plan.seed, runner.setup.settings.calls
+    runner, repeats, difference = runner.with_settings(draft.settings), None, None
+    # Only a run in virtual time can repeat exactly.
+    is_sampled = runner.host.is_virtual and seed >= first_seed and (seed - first_seed) % _REPEAT_INTERVAL == 0
     try:
-        trial = runner.attempt(draft.plan, budget)
-        parent = Parent.of(draft, trial.run)
-        is_sampled = seed >= first_seed and (seed - first_seed) % _REPEAT_INTERVAL == 0
-        # Only a run in virtual time can repeat exactly. A run's `digest` is a hash of what happened in it.
-        if runner.host.is_virtual and not trial.has_failed and is_sampled:
-            with suppress(RunCutOff):  # the first run still counts
-                again = runner.attempt(trial.run.plan, budget)
-                repeats = again.run.digest == trial.run.digest
-                trial = again if again.has_failed else trial
+        with runner.logging_calls(is_sampled):
+            trial = runner.attempt(draft.plan, budget)
+            parent = Parent.of(draft, trial.run)
+            if is_sampled and not trial.has_failed:
+                with suppress(RunCutOff):  # the first run still counts
+                    again = runner.attempt(trial.run.plan, budget)
+                    difference = compare_runs(trial.run, again.run)
+                    repeats = difference is None
+                    trial = again if again.has_failed else trial
+        trial = replace(trial, run=replace(trial.run, call_logs={}))  # they are large
     except RunCutOff as cut:
         return Summary(seed=seed, status="unfinished", simulated_time=cut.simulated_time)
     except LimitReached:
         return Summary(seed=seed, status="unfinished")
     except DscheckError as error:  # it is raised later, unless a lower seed fails
         return Summary(seed=seed, status="error", error=_make_portable(error))
-    summary = replace(Summary.of(trial, runner.setup.workload), repeats=repeats, parent=parent)
+    summary = Summary.of(trial, runner.setup.workload)
+    summary = replace(summary, repeats=repeats, difference=difference, parent=parent)
     # A seed may draw far more calls than the settings say. If such a run is undecided only because it reached
     # a limit, it gets a separate status, since the user did not request that size.
     if trial.is_too_large and draft.settings.calls > 2 * usual_calls:

@@ -30,6 +30,7 @@ from typing import Final
 
 from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
+from dscheck.simulation.search.differences import Difference, compare_runs
 from dscheck.simulation.search.trial import Status, Trial
 from dscheck.simulation.search.witness import list_witness_times
 from dscheck.simulation.settings import DISK_ERROR, NODE_FAULTS
@@ -73,6 +74,8 @@ class Shrinker:
         """
         self._repeats: dict[Plan, bool] = {}
         """For each plan that was run a second time, whether both runs were identical."""
+        self.difference: Difference | None = None
+        """Where two runs of a plan first began to differ."""
 
     @property
     def repeats(self) -> bool | None:
@@ -128,6 +131,7 @@ class Shrinker:
         if run.plan not in self._repeats:
             again = self._attempt(run.plan)
             self._repeats[run.plan] = again.has_failed and again.run.digest == run.digest
+            self.difference = self.difference or compare_runs(run, again.run)
 
     def _spend(self, runs: int, phase: Callable[[], None]) -> bool:
         """Give a phase some more runs, and return whether it finished."""

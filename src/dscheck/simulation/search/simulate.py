@@ -283,6 +283,7 @@ class _Search:
         return replace(
             result,
             failure=failure,
+            difference=result.difference or (shrinker.difference if self._runner.host.is_virtual else None),
             account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
         )
 

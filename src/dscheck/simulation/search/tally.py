@@ -32,6 +32,7 @@ from dscheck.common.option_names import format_option
 from dscheck.harness.account import NO_FINAL_READ
 from dscheck.harness.plan import SECOND, get_fault_kind
 from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.search.differences import Difference
 from dscheck.simulation.search.failure_doubts import describe_denials, describe_outside_files
 from dscheck.simulation.search.series import Parent
 from dscheck.simulation.search.statistics import Statistics
@@ -60,6 +61,8 @@ class Summary:
     simulated_time: int = 0
     repeats: bool | None = None
     """Whether a second run of this seed was identical; None if the seed was run only once."""
+    difference: Difference | None = None
+    """Where the second run began to differ, if it did."""
     run: Run | None = None
     """It is large, so it is None unless the report may show it."""
     error: DscheckError | None = None
@@ -105,6 +108,8 @@ class Tally:
         """The simulated time of each run that the time limit ended."""
         self.differing: list[int] = []
         """The seeds whose second run differed from the first."""
+        self.difference: Difference | None = None
+        """Where the two runs of the first of those seeds began to differ."""
         self.caveats = Caveats()
         self.has_failure = False
         self.example: Run | None = None
@@ -133,6 +138,7 @@ class Tally:
         self.repeated += summary.repeats is not None
         if summary.repeats is False:
             self.differing.append(summary.seed)
+            self.difference = self.difference or summary.difference
         if summary.doubt:
             doubts = {"vacuous": self.vacuous, "too large": self.too_large}.get(status, self.undecided)
             doubts[summary.seed] = summary.doubt

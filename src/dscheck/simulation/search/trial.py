@@ -93,6 +93,15 @@ class Runner:
         has_failed = check.verdict is Verdict.VIOLATED
         return Trial(run, check, find_failure_doubt(run, check, self.host) if has_failed else None)
 
+    @contextmanager
+    def logging_calls(self, is_wanted: bool = True) -> Iterator[None]:
+        """Give the runs within the block their `call_logs`."""
+        self.host.logs_calls = is_wanted
+        try:
+            yield
+        finally:
+            self.host.logs_calls = False
+
     def pinned(self) -> AbstractContextManager[None]:
         """Stay on one core within the block if time is simulated, since the nodes then take turns anyway."""
         return stay_on_core() if self.host.is_virtual else nullcontext()

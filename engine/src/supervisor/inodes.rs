@@ -1,0 +1,194 @@
+//! The times, device numbers and inode numbers that a program sees in place of the kernel's.
+//!
+//! The kernel stamps files with the real time, and only two of their four times can be set. So the times of
+//! the node's own files are kept here, and the results of `stat` are corrected:
+//!
+//! ```text
+//! mkdir("data") at 5 s   the kernel stamps "data" and "." with the real time
+//! refresh of both        sees that, and sets their modification times to 5 s; "data" is new, and born at 5 s
+//! ```
+//!
+//! So no change is missed. One that needs no system call, such as a write to a shared mapping, gets the time
+//! of the next `refresh`. All times here are readings of the node's wall clock.
+
+use std::collections::HashMap;
+use std::ffi::CString;
+use std::fs::{self, File, Metadata};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::os::unix::net::UnixDatagram;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::clock::{SECOND, Time};
+use super::disk::identify;
+use super::os;
+
+/// The minor number of the first renumbered device. Real ones are far lower.
+const FIRST_MINOR: u32 = 100_000;
+/// Under `relatime`, Linux's default, a read updates an access time that is this old.
+const MAX_ACCESS_AGE: Time = 24 * 3600 * SECOND;
+
+/// Seconds and nanoseconds. A program can give a file a time that is beyond the range of `Time`.
+pub type Timestamp = [i64; 2];
+
+#[derive(Clone, Copy)]
+pub struct Times {
+    pub accessed: Timestamp,
+    pub modified: Timestamp,
+    pub changed: Timestamp,
+    pub born: Timestamp,
+}
+
+impl Times {
+    pub fn all(time: Timestamp) -> Times {
+        Times { accessed: time, modified: time, changed: time, born: time }
+    }
+}
+
+#[derive(Default)]
+pub struct Inodes {
+    /// The node's own folders.
+    folders: Vec<PathBuf>,
+    /// Their devices.
+    disk_devices: Vec<u64>,
+    /// Whether those are file systems of the node alone. Their device numbers then differ between runs.
+    is_isolated: bool,
+    /// The devices of pipes, sockets, shared memory and /proc, whose inode numbers differ between runs too.
+    kernel_devices: Vec<u64>,
+    /// The inode numbers that the program sees on those devices, by the real device and inode.
+    numbers: HashMap<(u64, u64), u64>,
+    /// When the program first looked at each of those inodes. That stands for all of its times.
+    first_looks: HashMap<(u64, u64), Timestamp>,
+    /// By device and inode. The real time of birth distinguishes a file from an earlier one with its inode.
+    times: HashMap<((u64, u64), Option<SystemTime>), Times>,
+    /// The real time, in seconds, shortly before the machine was created.
+    real_start: i64,
+}
+
+impl Inodes {
+    pub fn new(folders: Vec<PathBuf>, is_isolated: bool) -> Inodes {
+        let find_device = |path: &Path| path.metadata().map(|found| found.dev());
+        let samples = [
+            os::pipe().map(|(end, _)| end),
+            UnixDatagram::unbound().map(|socket| std::os::fd::OwnedFd::from(socket).into()),
+            os::create_memory_file(c"sample"),
+            File::open("/proc"),
+            File::open("/sys/fs/cgroup"),
+        ];
+        let created = folders.first().and_then(|folder| folder.metadata().ok());
+        Inodes {
+            disk_devices: folders.iter().flat_map(|folder| find_device(folder)).collect(),
+            kernel_devices: samples
+                .iter()
+                .flatten()
+                .flat_map(File::metadata)
+                .map(|found| found.dev())
+                .collect(),
+            real_start: created.map_or(read_real_seconds(), |found| found.mtime()) - 60,
+            folders,
+            is_isolated,
+            ..Inodes::default()
+        }
+    }
+
+    pub fn is_on_disk(&self, device: u64) -> bool {
+        self.disk_devices.contains(&device)
+    }
+
+    /// Returns the times of a pipe, a socket or the like; `None` for any other file.
+    pub fn find_kernel_times(&mut self, id: (u64, u64), now: Timestamp) -> Option<Times> {
+        self.kernel_devices.contains(&id.0).then(|| Times::all(*self.first_looks.entry(id).or_insert(now)))
+    }
+
+    /// Returns the device and the inode that the program sees for the real ones.
+    pub fn renumber(&mut self, device: u64, inode: u64) -> (u64, u64) {
+        let next = self.numbers.len() as u64 + 1;
+        let is_counted = self.kernel_devices.contains(&device);
+        let inode = if is_counted { *self.numbers.entry((device, inode)).or_insert(next) } else { inode };
+        (self.renumber_device(device), inode)
+    }
+
+    pub fn renumber_device(&self, device: u64) -> u64 {
+        let private = if self.is_isolated { &self.disk_devices[..] } else { &[] };
+        let index = self.kernel_devices.iter().chain(private).position(|&known| known == device);
+        index.map_or(device, |index| libc::makedev(0, FIRST_MINOR + index as u32))
+    }
+
+    /// Takes note of any modification of an open file, and returns its times; `None` if it is not the node's.
+    pub fn refresh(&mut self, file: &File, now: Timestamp) -> Option<&mut Times> {
+        let (metadata, link) = (file.metadata().ok()?, os::link_to(file));
+        let is_own = |path: PathBuf| self.folders.iter().any(|folder| path.starts_with(folder));
+        if !self.is_on_disk(metadata.dev()) || !(self.is_isolated || fs::read_link(&link).is_ok_and(is_own)) {
+            return None;
+        }
+        let key = (identify(&metadata), metadata.created().ok());
+        let mut modified = [metadata.mtime(), metadata.mtime_nsec()];
+        let is_known = self.times.get(&key).is_some_and(|times| times.modified == modified);
+        if !is_known && self.is_real(modified) {
+            modified = now;
+            set_modified(&link, now);
+        }
+        let times = self.times.entry(key).or_insert(Times::all(modified));
+        if !is_known {
+            (times.modified, times.changed) = (modified, modified);
+        }
+        Some(times)
+    }
+
+    /// Returns the times of one of the node's files, without looking for a modification.
+    pub fn get(&mut self, metadata: &Metadata) -> Option<&mut Times> {
+        self.times.get_mut(&(identify(metadata), metadata.created().ok()))
+    }
+
+    /// Updates the access time of a file that is being read, by the rule `relatime`.
+    pub fn note_read(&mut self, file: &File, now: Timestamp) {
+        if let Some(times) = self.refresh(file, now) {
+            let is_old = now[0].saturating_sub(times.accessed[0]) >= MAX_ACCESS_AGE / SECOND;
+            if is_old || times.accessed <= times.modified.max(times.changed) {
+                times.accessed = now;
+            }
+        }
+    }
+
+    /// Takes note of all of the node's files, before a start.
+    ///
+    /// What the supervisor has restored after a power loss gets its last time back, so that it does not look
+    /// newer than other files.
+    pub fn take_stock(&mut self, now: Timestamp) {
+        let mut paths = self.folders.clone();
+        while let Some(path) = paths.pop() {
+            let Ok(file) = os::open_handle(&path, false) else { continue };
+            let Some(metadata) = file.metadata().ok().filter(|found| self.is_on_disk(found.dev())) else {
+                continue;
+            };
+            if self.is_real([metadata.mtime(), metadata.mtime_nsec()]) {
+                if let Some(times) = self.get(&metadata) {
+                    set_modified(&os::link_to(&file), times.modified);
+                }
+            }
+            self.refresh(&file, now);
+            if metadata.is_dir() {
+                paths.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
+            }
+        }
+    }
+
+    /// Returns whether the kernel has taken this time from the real clock.
+    fn is_real(&self, [seconds, _]: Timestamp) -> bool {
+        (self.real_start..=read_real_seconds() + 1).contains(&seconds)
+    }
+}
+
+fn read_real_seconds() -> i64 {
+    UNIX_EPOCH.elapsed().map_or(0, |time| time.as_secs() as i64)
+}
+
+/// Sets the modification time of the file to which a link in /proc/self/fd leads.
+fn set_modified(link: &Path, [tv_sec, tv_nsec]: Timestamp) {
+    let times = [libc::timespec { tv_sec: 0, tv_nsec: libc::UTIME_OMIT }, libc::timespec { tv_sec, tv_nsec }];
+    if let Ok(link) = CString::new(link.as_os_str().as_bytes()) {
+        // SAFETY: the pointers are to a C string and to two times.
+        unsafe { libc::utimensat(libc::AT_FDCWD, link.as_ptr(), times.as_ptr(), 0) };
+    }
+}
