@@ -363,9 +363,6 @@ def configure_codec(
 ) -> None:
     """Supply Python's part of the codec. Only the first call has an effect."""
 
-def use_builtin_sets(is_on: bool, /) -> bool:
-    """Set whether this thread thaws sets as instances of `set` itself. Return the former setting."""
-
 def freeze(object: Any, /, *, keeps_sharing: bool = False) -> Any:
     """Return an immutable object as it is, and any other as a `Packed`. Raises InvalidValue."""
 

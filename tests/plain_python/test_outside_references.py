@@ -24,7 +24,6 @@ from dscheck import (
     require,
     var,
 )
-from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
 both_kinds_of_runs = pytest.mark.parametrize("direct", ["off", "on"])
 
@@ -140,58 +139,6 @@ def test_library_functions_get_what_they_get_in_python(name, direct):
             return not self.log or test(self)
 
     assert explore(Store(), direct=direct).verdict is Verdict.HOLDS
-
-
-@both_kinds_of_runs
-def test_variables_have_the_built_in_types(direct):
-    class Typed(Model):
-        log: list[set[int]] = var([])
-        seen: set[int] = var({1})
-
-        @action
-        def fill(self) -> None:
-            self.log = [{1, 2}]
-
-        @always
-        def has_types(self) -> bool:
-            return type(self.log) is list and all(
-                type(one) in (set, frozenset) for one in [self.seen, *self.log]
-            )
-
-    result = explore(Typed(), direct=direct)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
-    assert follow(Typed(), [{"action": "fill"}]).verdict is Verdict.HOLDS
-
-
-@both_kinds_of_runs
-def test_the_types_of_variables_have_the_built_in_names(direct):
-    class Typed(Model):
-        log: list[set[int]] = var([{1}])
-        seen: set[int] = var({1})
-        terms: dict[int, int] = var({})
-
-        @action
-        def fill(self) -> None:
-            self.terms[1] = 1
-
-        @always
-        def has_types(self) -> bool:
-            held = self.log, self.log[0], self.seen, self.terms
-            return [type(one).__name__ for one in held] == ["list", "set", "set", "dict"]
-
-    result = explore(Typed(), direct=direct)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
-
-
-@both_kinds_of_runs
-def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct):
-    class Typed(TwoPhaseCommit):
-        @always
-        def has_types(self) -> bool:
-            return all(type(tm.prepared).__name__ == "set" for tm in self.all(TM))
-
-    result = explore(Typed(nodes=2), direct=direct)
-    assert (result.verdict, result.states) == (Verdict.HOLDS, explore(TwoPhaseCommit(nodes=2)).states)
 
 
 @both_kinds_of_runs

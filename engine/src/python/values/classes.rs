@@ -290,7 +290,7 @@ impl Class {
                 };
             }
             Kind::ByteArray => return class.call1((PyTuple::new(py, children)?,)),
-            Kind::Set => sorted_set::create_empty(class)?,
+            Kind::Set => class.call0()?,
             Kind::Deque => return class.call1((PyTuple::new(py, &children[1..])?, &children[0])),
             Kind::Record | Kind::FrozenRecord => {
                 py.get_type::<PyAny>().call_method1(intern!(py, "__new__"), (class,))?

@@ -37,7 +37,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("SortedSetBase", sorted_set::create(module.py())?)?;
     module.add("InvalidValue", module.py().get_type::<InvalidValue>())?;
     module.add_function(wrap_pyfunction!(classes::configure_codec, module)?)?;
-    module.add_function(wrap_pyfunction!(sorted_set::use_builtin_sets, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::freeze, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::encode_key, module)?)?;
     module.add_function(wrap_pyfunction!(encoder::list_containers, module)?)

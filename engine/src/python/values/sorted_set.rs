@@ -4,7 +4,6 @@
 //! is slow, so the Python subclass has an attribute `_order`: a tuple in canonical order, which is used
 //! whenever it has all members. It is empty unless it is assigned.
 
-use std::cell::Cell;
 use std::ffi::c_void;
 use std::ptr::null_mut;
 
@@ -21,22 +20,6 @@ use crate::python::node_base::create_class;
 pub fn create(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
     let slots = [(ffi::Py_tp_iter, iterate as *mut c_void)];
     create_class(c"dscheck._engine.SortedSetBase", &py.get_type::<PySet>(), &slots)
-}
-
-thread_local! {
-    static USES_BUILTIN: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Sets whether this thread thaws sets as instances of `set` itself. Returns the former setting.
-#[pyfunction]
-#[pyo3(signature = (is_on, /))]
-pub fn use_builtin_sets(is_on: bool) -> bool {
-    USES_BUILTIN.replace(is_on)
-}
-
-/// Returns a set for thawing into. `class` is the Python subclass.
-pub fn create_empty<'py>(class: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
-    if USES_BUILTIN.get() { PySet::empty(class.py()).map(Bound::into_any) } else { class.call0() }
 }
 
 /// Iterates over a set in the order of its hash table, whatever its class. It must not change meanwhile.

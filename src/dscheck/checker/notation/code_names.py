@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dis import get_instructions, opmap
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from types import CodeType, FunctionType
 
 from dscheck.checker.notation.marks import mark_of
@@ -21,6 +21,8 @@ from dscheck.common.user_frames import nested_codes
 _MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
+_REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
+_SERIALISERS = frozenset(("dump", "dumps", "JSONEncoder", "packb"))
 
 
 class CallGraph:
@@ -75,23 +77,23 @@ def calls_type(code: CodeType) -> bool:
     return False
 
 
-def list_compared(code: CodeType) -> set[str]:
-    """Return the globals that are the right operand of a comparison, or among the last items of one.
+def may_hide_rejection(code: CodeType) -> bool:
+    """Return whether a function might go on after a proxy is rejected, so that no error reveals that.
 
-    >>> sorted(list_compared(compile("lambda x: type(x) in (set, list)", "", "eval")))
-    ['list', 'set']
+    That takes a handler for such errors, or a serialiser with a fallback, as in `json.dumps(x, default=str)`.
+
+    >>> [may_hide_rejection(compile(f"try: f()\\nexcept {x}: pass", "", "exec")) for x in ("KeyError", "")]
+    [False, True]
     """
-    compared: set[str] = set()
-    for nested in nested_codes(code):
-        loaded: list[str] = []
-        for instruction in get_instructions(nested):
-            if instruction.opname in ("IS_OP", "COMPARE_OP", "CONTAINS_OP"):
-                compared.update(loaded)
-            if instruction.opname == "LOAD_GLOBAL":
-                loaded.append(instruction.argval)
-            elif not instruction.opname.startswith("BUILD_"):
-                loaded = []
-    return compared
+    names = used_names(code)
+    if not names.isdisjoint(_SERIALISERS) or ("suppress" in names and not names.isdisjoint(_REJECTIONS)):
+        return True
+    for nested in codes_with(code, "PUSH_EXC_INFO"):
+        operations = [step.opname for step in get_instructions(nested)]
+        has_bare_except = ("PUSH_EXC_INFO", "POP_TOP") in pairwise(operations)
+        if has_bare_except or not _REJECTIONS.isdisjoint(nested.co_names):
+            return True
+    return False
 
 
 def bound_names(code: CodeType, operation: str) -> set[str]:

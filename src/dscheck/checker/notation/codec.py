@@ -41,6 +41,10 @@ class SortedSet(SortedSetBase):
     _order: tuple[Any, ...] = ()
     """Its possible members, or those that it had when it was thawed, in canonical order; or none."""
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return set
+
     def pop(self) -> Any:
         if not self:
             return super().pop()
@@ -57,7 +61,7 @@ class SortedSet(SortedSetBase):
         return format_value({*self}) if self else "set()"
 
 
-SortedSet.__name__ = "set"  # for `type(x).__name__` in a model
+SortedSet.__name__ = "set"  # for Python's own error messages
 
 
 class Proxy(NotAValue):
@@ -102,12 +106,6 @@ def copy_value(value: Any) -> Any:
 def is_constant(value: object) -> bool:
     """Return whether an object is one of a model's read-only lists, dicts and sets."""
     return hasattr(type(value), "_builtin_class")
-
-
-def find_builtin_class(value: object) -> type:
-    """Return the class that an object has, or imitates."""
-    cls: type = getattr(value.__class__, "_builtin_class", value.__class__)
-    return set if cls is SortedSet else cls
 
 
 class _Description(NamedTuple):

@@ -124,6 +124,10 @@ class _Constant:
     _holder = "it"
     """The attribute that has it, for messages."""
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self._builtin_class
+
     def __copy__(self) -> Any:
         return self._builtin_class(self)
 
@@ -148,9 +152,15 @@ class ReadOnlyDict(_Constant, dict[Any, Any]):
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (dict(self),)
 
+    def __or__(self, other: Any) -> Any:
+        return dict(self) | other  # a subclass on the right decides the class of the result
+
 
 class ReadOnlySet(_Constant, set[Any]):
     _builtin_class = set
     add = discard = remove = pop = clear = update = _reject_change
     difference_update = intersection_update = symmetric_difference_update = _reject_change
     __ior__ = __iand__ = __isub__ = __ixor__ = _reject_change
+
+    def __repr__(self) -> str:
+        return repr(set(self))

@@ -22,13 +22,14 @@ A parameter `name` is a key of the dict, except in `_operator` and `__getattr__`
 
 from __future__ import annotations
 
+import operator
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, MutableMapping
 from copy import deepcopy
 from types import FunctionType
 from typing import Any, Self
 
-from dscheck.checker.notation.codec import Proxy, find_builtin_class
+from dscheck.checker.notation.codec import Proxy
 from dscheck.checker.notation.entries import MISSING, EntryBuffer
 from dscheck.checker.notation.global_objects import copy_constant
 from dscheck.checker.notation.held_objects import DEFAULTS_ADDED, UnwrappedContainer
@@ -47,14 +48,17 @@ class BorrowedDict(UnwrappedContainer):
 
 
 def _operator(name: str) -> Any:
-    """Make a method that forwards to the special method `name` of the built-in dict, if that has one."""
+    """Make a method that applies an operator to the built-in dict, if that has the special method `name`.
 
-    def forward(self: TrackedDict, *others: Any) -> Any:
+    The other operand may decide the result, as a plain dict does in a comparison with a `Counter`.
+    """
+    apply = (lambda own, other: other | own) if name == "__ror__" else getattr(operator, name)
+
+    def forward(self: TrackedDict, other: Any) -> Any:
         if not hasattr(self._empty, name):
             return NotImplemented
         whole = self.to_builtin()
-        operands = (other.to_builtin() if isinstance(other, TrackedDict) else other for other in others)
-        result = getattr(whole, name)(*operands)
+        result = apply(whole, other.to_builtin() if isinstance(other, TrackedDict) else other)
         return self if result is whole else result  # an in-place operator returns its left operand
 
     return forward
@@ -93,7 +97,7 @@ class TrackedDict(Proxy):
         The state stores only the entries. So the value must have the declared class and `default_factory`.
         """
         cls, factory = type(self._empty), _get_factory(self._empty)
-        if (isinstance(value, Proxy) and value.is_table) or find_builtin_class(value) is not cls:
+        if (isinstance(value, Proxy) and value.is_table) or value.__class__ is not cls:
             advice = (
                 f"write {cls.__name__}(...) around it"
                 if isinstance(value, dict)
@@ -193,7 +197,10 @@ class TrackedDict(Proxy):
             raise AttributeError(f"'{self.__class__.__name__}' object has no attribute '{name}'")
         return lambda *arguments, **named: getattr(self.to_builtin(), name)(*arguments, **named)
 
-    __reversed__, __or__, __ror__ = map(_operator, ("__reversed__", "__or__", "__ror__"))
+    def __reversed__(self) -> Any:
+        return reversed(self.to_builtin())
+
+    __or__, __ror__ = map(_operator, ("__or__", "__ror__"))
     __eq__, __lt__, __le__ = map(_operator, ("__eq__", "__lt__", "__le__"))
     __ne__, __gt__, __ge__ = map(_operator, ("__ne__", "__gt__", "__ge__"))
     __add__, __sub__, __and__ = map(_operator, ("__add__", "__sub__", "__and__"))

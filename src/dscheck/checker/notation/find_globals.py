@@ -16,12 +16,15 @@ from itertools import chain
 from types import FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import calls_type, find_setup_methods, list_compared, used_names
+from dscheck.checker.notation.code_names import find_setup_methods, may_hide_rejection, used_names
+from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.user_frames import is_user_code
 
 _LOOKUPS: Final = frozenset(("getattr", "attrgetter", "vars", "__dict__"))
 """Code that uses one of these can reach an attribute without naming it."""
+_MAX_OBJECTS: Final = 1_000
+"""The most objects of one global that are searched for functions."""
 
 _is_user_file = cache(is_user_code)
 
@@ -41,10 +44,9 @@ class NamedObjects:
     """What the code of one class of models refers to."""
 
     def __init__(self, model_class: type) -> None:
-        self.uses_type = False
-        """Whether `type` may be called on a container."""
-        self.compares_with_set = False
-        """Whether the result may be compared with `set`."""
+        self.type_substitutes = TypeSubstitutes()
+        self.needs_real_objects = False
+        """Whether the code might treat a proxy differently from a built-in container, without an error."""
         self._names: set[str] = set()
         self._bindings: list[Binding] = []
         # The modules that define the model count as the user's even in an installed package.
@@ -55,6 +57,7 @@ class NamedObjects:
         self._walk()
         # Of what only set-up names, the classes matter: steps get their instances from the state.
         for function in chain.from_iterable(self._setup_methods.values()):
+            self._search_functions(function)
             for name in sorted(used_names(function.__code__)):
                 if isinstance(cls := function.__globals__.get(name), type):
                     self._add_code(cls)
@@ -104,9 +107,7 @@ class NamedObjects:
                     self._add_code(value)
             return
         self._names |= (names := used_names(code))
-        if "type" in names and calls_type(code):
-            self.uses_type = True
-            self.compares_with_set |= "set" in list_compared(code)
+        self._note_container_uses(function)
         for name in sorted(names):
             for method in self._setup_methods.get(name, ()):
                 self._add_code(method)
@@ -134,6 +135,26 @@ class NamedObjects:
         elif cls not in SCALARS and (identity := (binding.label, id(value))) not in self._seen:
             self._seen.add(identity)
             self._bindings.append(binding)
+            self._search_functions(value)
+
+    def _search_functions(self, start: object) -> None:
+        """Note the uses of containers in functions that the walk leaves out: in objects, and of set-up."""
+        todo, seen = deque([start]), {id(start)}
+        while todo and len(seen) < _MAX_OBJECTS:
+            if type(value := todo.popleft()) is FunctionType:
+                parts = list(_read_closure(value).values())
+                if self._is_users(value.__globals__.get("__name__")):
+                    self._note_container_uses(value)
+                    parts += map(value.__globals__.get, used_names(value.__code__))
+            else:
+                parts = [] if issubclass(type(value), type | ModuleType) else gc.get_referents(value)
+            new = {id(part): part for part in parts if gc.is_tracked(part) and id(part) not in seen}
+            seen |= new.keys()
+            todo += new.values()
+
+    def _note_container_uses(self, function: FunctionType) -> None:
+        self.type_substitutes.add_uses(function)
+        self.needs_real_objects |= may_hide_rejection(function.__code__)
 
     def _add_code(self, code: FunctionType | type) -> None:
         if code not in self._seen:

@@ -32,11 +32,10 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
-from functools import partial
 from threading import RLock
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast, get_args
 
-from dscheck._engine import Sharing, use_builtin_sets
+from dscheck._engine import Sharing
 from dscheck.checker.notation import values
 from dscheck.checker.notation.annotations import annotation_of, resolve
 from dscheck.checker.notation.find_globals import find_named_objects
@@ -89,8 +88,7 @@ class Layout:
         self.sharing = Sharing()
         """What all runs so far have shown about shared containers."""
         self.globals = Globals(self)
-        self.has_builtin_sets = find_named_objects(type(model)).compares_with_set
-        """Whether methods get sets of the class `set` itself, which iterate in the order of their hashes."""
+        self.type_substitutes = find_named_objects(type(model)).type_substitutes
         self.links: Place | None = None
         """Holds the variables that share containers; exists only if the precision keeps sharing."""
         self.table_orders: dict[tuple[Any, str], Place] = {}
@@ -218,8 +216,6 @@ class Layout:
 
     def begin_run(self, run: Run) -> None:
         """Prepare what a method can use without reading a variable. Only real objects need that."""
-        if self.has_builtin_sets:
-            run.bindings.at_end.append(partial(use_builtin_sets, use_builtin_sets(True)))
         if self.precision.globals:
             run.bindings.at_end.append(self.globals.lend())
             # A step may have to read something else first, such as its message. `Declared.call` loads them.

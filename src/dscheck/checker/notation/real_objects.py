@@ -78,7 +78,7 @@ def load(run: Run, target: Target, proxy: Any) -> Any:
     """Return a new built-in container with the content of a variable's proxy."""
     container = proxy.to_builtin().copy()
     layout = target.owner.layout
-    if isinstance(container, set) and not layout.has_builtin_sets:
+    if isinstance(container, set):
         container = SortedSet(members := tuple(iter(proxy)))
         container._order = proxy._collection.universe or members
     elif proxy.is_table:

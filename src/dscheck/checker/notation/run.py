@@ -455,7 +455,9 @@ class running(Generic[R]):  # noqa: N801 - it is used like a function
     def __enter__(self) -> R:
         self._run.bindings = Bindings()
         self._token = _current.set(self._run)
-        if (layout := self._run.layout) is not None and layout.precision.has_real_objects:
+        if (layout := self._run.layout) is not None and layout.type_substitutes.found:
+            self._run.bindings.at_end.append(layout.type_substitutes.bind())
+        if layout is not None and layout.precision.has_real_objects:
             try:
                 layout.begin_run(self._run)
             except BaseException:

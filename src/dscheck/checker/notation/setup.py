@@ -50,8 +50,7 @@ def set_up(model: Model) -> None:
         with requesting(precision):
             _set_up(model, original_attributes)
 
-    # `type(x) is list` is false for a proxy.
-    has_real_objects = find_named_objects(type(model)).uses_type
+    has_real_objects = find_named_objects(type(model)).needs_real_objects
     repeat_precisely(attempt, requested.get().join(Precision(has_real_objects=has_real_objects)))
 
 

@@ -311,11 +311,11 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         self.update(other)
         return self
 
-    def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
-        return {**self, **other}
+    def __or__(self, other: Any) -> Any:
+        return dict(self) | (other if isinstance(other, dict) else {**other})
 
-    def __ror__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
-        return {**other, **self}
+    def __ror__(self, other: Any) -> Any:
+        return (other if issubclass(type(other), dict) else {**other}) | dict(self)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Mapping):

@@ -32,7 +32,7 @@ from typing import Any, Final, TypeVar, cast
 
 from dscheck._engine import Packed, VariableBase, list_containers
 from dscheck.checker.notation import real_objects, values
-from dscheck.checker.notation.codec import DICT_CLASSES, find_builtin_class, pack, unpack
+from dscheck.checker.notation.codec import DICT_CLASSES, pack, unpack
 from dscheck.checker.notation.counters import Counter, CounterStart
 from dscheck.checker.notation.dicts import BorrowedDict, TrackedDict, open_buffer
 from dscheck.checker.notation.entries import list_entries
@@ -95,7 +95,7 @@ def _choose_kind(initial: Any, *, durable: bool, fixed_keys: bool) -> Variable:
         return TableVariable(_declare(initial.value, durable=durable))
     if fixed_keys and type(initial) is dict and (table := _declare_table(initial, durable)):
         return table
-    if find_builtin_class(initial) in DICT_CLASSES:
+    if initial.__class__ in DICT_CLASSES:
         return DictVariable(initial, durable)
     if isinstance(initial, CounterStart):
         return CounterVariable(initial.value, durable)

@@ -110,12 +110,14 @@ class DirectRun(Run):
         originals = [vars(owner) for owner in owners]
         # `map` is lazy, and each `list` runs it in one call of built-in code, which Ctrl-C cannot interrupt.
         restore = map(object.__setattr__, owners, repeat("__dict__"), originals)
+        restore_type = self._encoding.layout.type_substitutes.bind()
         try:
             list(map(object.__setattr__, owners, repeat("__dict__"), self._attributes.values()))
             with running(self):
                 return call_with_states([cells.state for cells in self.all_cells], function)
         finally:
             list(restore)
+            restore_type()
             self.clear()
 
     def clear(self) -> None:

@@ -62,7 +62,7 @@ class DirectRunner:
         layout = self._system.model.layout
         # Symmetry is checked on footprints. Only a tracked run loads links, and unseals the members of sets.
         return self._is_supported and not (
-            self._system.has_symmetry or layout.links or layout.has_sealed_members or layout.has_builtin_sets
+            self._system.has_symmetry or layout.links or layout.has_sealed_members
         )
 
     def plan(self, states: int, missed: list[int]) -> tuple[list[bool], list[int]] | None:

@@ -1,0 +1,132 @@
+"""`type(x)`, serialisers and operators give in a model what they give for Python's own containers."""
+
+from __future__ import annotations
+
+import builtins
+import json
+from collections import Counter, OrderedDict, defaultdict, deque
+from copy import deepcopy
+from functools import partial
+
+import pytest
+
+from dscheck import Model, Verdict, action, always, explore, follow, var
+from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
+
+KINDS = (set, list, dict)
+kind_of = type
+INITIAL = {
+    "seen": {"a", "b"},
+    "log": [{1}, [2]],
+    "terms": {1: {2}},
+    "queue": deque([1]),
+    "tally": Counter(a=1),
+    "number": 1,
+}
+
+
+def measure_list(container):
+    try:
+        return list.__len__(container)
+    except TypeError:
+        return None
+
+
+USES = {
+    "class": lambda x: type(x),
+    "attribute": lambda x: x.__class__,
+    "name": lambda x: type(x).__name__,
+    "tuple": lambda x: type(x) in KINDS,
+    "literal": lambda x: type(x) is type({1}),
+    "instance": lambda x: isinstance({1}, type(x)),
+    "key": lambda x: {set: "set", list: "list"}.get(type(x)),
+    "empty": lambda x: type(x)(),
+    "map": lambda x: list(map(type, [x])),
+    "alias": lambda x: kind_of(x),
+    "module": lambda x: builtins.type(x),
+    "metaclass": lambda x: (isinstance(type(x), type), isinstance(x, type), type(type(x)) is type),
+    "new class": lambda x: type("Sub", (type(x),), {}).__base__,
+    "text": lambda x: repr(x) if x != INITIAL["seen"] else "",
+    "json": lambda x: json.dumps(x, default=sorted),
+    "handler": measure_list,
+    "equality": lambda x: [(x == other, other != x) for other in ({"a": 1}, Counter(a=1, b=0), [1], {1})],
+    "union": lambda x: isinstance(x, dict) and (type(x | OrderedDict()), type(defaultdict(int) | x)),
+    "partial": partial(lambda _, x: type(x), None),
+}
+
+
+def list_results(use, held):
+    return [use(one) for one in (*held, *held[1], *held[2].values())]
+
+
+def create_model(name):
+    use = USES[name]
+    expected = list_results(use, list(INITIAL.values()))
+
+    class Typed(Model):
+        seen: set[str] = var(INITIAL["seen"])
+        log: list = var(INITIAL["log"])
+        terms: dict = var(INITIAL["terms"])
+        queue: deque = var(INITIAL["queue"])
+        tally: Counter = var(INITIAL["tally"])
+        number: int = var(1)
+        is_done: bool = var(False)
+        agrees: bool = var(True)
+
+        def setup(self) -> None:
+            self.constants = deepcopy(list(INITIAL.values()))
+            self.agrees = self.has_types()
+
+        @action
+        def count(self) -> None:
+            self.is_done, self.agrees = True, self.has_types()
+
+        def has_types(self) -> bool:
+            held = self.seen, self.log, self.terms, self.queue, self.tally, self.number
+            return list_results(use, held) == list_results(use, self.constants) == expected
+
+        @always
+        def always_agrees(self) -> bool:
+            return self.agrees and self.has_types()
+
+    return Typed()
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+@pytest.mark.parametrize("name", USES)
+def test_variables_and_constants_are_like_built_in_containers(name, direct):
+    result = explore(create_model(name), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
+    assert ("type" not in globals(), kind_of, builtins.__name__) == (True, type, "builtins")
+    assert builtins.type is type
+
+
+def test_follow_has_the_built_in_types():
+    assert follow(create_model("class"), [{"action": "count"}]).verdict is Verdict.HOLDS
+
+
+def test_a_model_that_calls_type_keeps_the_order_of_sets():
+    class Ordered(Model):
+        names: set[str] = var(set("abcdefghij"))
+        first: str = var("a")
+
+        @action
+        def pick(self) -> None:
+            self.first = "".join(self.names) if type(self.names) is set else "none"
+
+        @always
+        def is_sorted(self) -> bool:
+            return self.first in ("a", "abcdefghij")
+
+    assert explore(Ordered()).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("direct", ["off", "on"])
+def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct):
+    class Typed(TwoPhaseCommit):
+        @always
+        def has_types(self) -> bool:
+            return all(type(tm.prepared) is set for tm in self.all(TM))
+
+    result = explore(Typed(nodes=2), direct=direct)
+    assert (result.verdict, result.states) == (Verdict.HOLDS, explore(TwoPhaseCommit(nodes=2)).states)
