@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -10,7 +11,7 @@ from typing import Any
 import pytest
 
 from dscheck import Verdict, read, verify
-from dscheck.consistency.durability.check import Durability, check_durability
+from dscheck.consistency.durability.check import Durability, check_durability, include_durability
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.request import Request
 from sampling import scale_count
@@ -247,6 +248,20 @@ def test_a_loss_is_found_exactly_if_no_linearization_exists(datatype: str, tmp_p
         assert is_lost == (is_violated and (datatype == "register" or value < acknowledged)), story
         outcomes.add(is_lost)
     assert outcomes == {True, False}
+
+
+def test_without_real_time_an_undecided_check_of_the_final_reads_is_no_pass(tmp_path: Path) -> None:
+    story = [call("write", 1), call("read", result=1, process=0), final(1)]
+    timed = read(write_story(tmp_path, "register", story))
+    history = replace(timed, ordered_in_time=False)
+    interpretation, result = interpret(history, Request()), verify(history)
+    assert include_durability(interpretation, result).verdict is Verdict.HOLDS
+    stopped = (
+        replace(one, verdict=Verdict.UNDECIDED) if one.level == "eventual" else one
+        for one in result.level_results
+    )
+    result = replace(result, level_results=tuple(stopped))
+    assert include_durability(interpretation, result).verdict is Verdict.UNDECIDED
 
 
 def draw_story(random: Random, datatype: str) -> tuple[list[Any], bool]:

@@ -385,8 +385,8 @@ def test_a_call_without_a_key_may_concern_all_keys_of_a_users_type() -> None:
                 return state if call.returned(state) else REFUSED
             return state + 1
 
-    def check(**key):
-        calls = [{"f": "register", "key": "a"}, {"f": "size", "result": 2, **key}]
+    def check(size=2, **key):
+        calls = [{"f": "register", "key": "a"}, {"f": "size", "result": size, **key}]
         timed = [
             one | {"process": 0, "call": 2 * row, "return": 2 * row + 1} for row, one in enumerate(calls)
         ]
@@ -394,3 +394,5 @@ def test_a_call_without_a_key_may_concern_all_keys_of_a_users_type() -> None:
 
     assert "is undecided: the apparent violation may be due to calls without a key" in check().sentence()
     assert check(key="a").verdict is Verdict.VIOLATED
+    assert "may be hidden in the effect of other calls on those without a key" in check(0).sentence()
+    assert check(1, key="a").verdict is Verdict.HOLDS

@@ -39,10 +39,11 @@ def remark_on_run_level(result: Verification, folder: Path) -> Verification:
     remark = f"the run asked for {run['level']}"
     if level != run["level"]:
         remark += f" ({level})"
-    verdict = next((checked.verdict for checked in result.level_results if checked.level == level), None)
-    if verdict is not None:
-        state = "holds" if verdict is Verdict.HOLDS else f"is {verdict}"
-        if verdict is Verdict.HOLDS and result.history.metadata.has_whole_final_reads:
+    if checked := next((one for one in result.level_results if one.level == level), None):
+        state = f"is {checked.verdict}"
+        if checked.verdict is Verdict.HOLDS:
+            state = "was not tested" if checked.vacuous else "holds"
+        if state == "holds" and result.history.metadata.has_whole_final_reads:
             # The run ended with reads of all data. Requesting the level also compares those with the writes.
             remark += f", which holds apart from any lost write; to check both, use --consistency {name}"
         else:

@@ -10,6 +10,7 @@ of these guesses:
     versions of a store may be reused               each stands for one value
     `add(x) -> 0` only acknowledges the call        0 means that the call had no effect
     the log has every write that it observes        one began before the log (with `--initial unknown`)
+    a user's `size()` is an object of its own       it concerns all keys
     an unused column or a `ttl` has no effect       it has any effect, so its keys are left out
 
 A reading with `doubts` is stricter than the guess, and must pass too. One without may explain a violation.
@@ -87,21 +88,38 @@ def iter_readings(
 
 
 def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[AlternativeReading]:
-    """Yield the reading in which a user's calls without a key, such as `size`, concern all keys."""
-    decisions, is_keyless = interpretation.decisions, interpretation.history.key == NIL
-    if is_own(decisions.specification) and decisions.is_keyed and is_keyless.any() and not is_keyless.all():
-        cause = "calls without a key, which are checked as an object of their own"
-        remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
-        yield AlternativeReading(cause, remedy, partial(_as_one_object, is_keyless))
+    """Yield the readings in which a user's calls without a key, such as `size`, concern all keys."""
+    decisions, history = interpretation.decisions, interpretation.history
+    is_keyless = history.key == NIL
+    if not (is_own(decisions.specification) and decisions.is_keyed and 0 < is_keyless.sum() < len(history)):
+        return
+    cause = "calls without a key, which are checked as an object of their own"
+    remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
+    yield AlternativeReading(cause, remedy, partial(_excuse_keyless, is_keyless))
+    # If a function occurs both with and without a key, nil is just one more key.
+    if not np.isin(history.function[is_keyless], history.function[~is_keyless]).any():
+        reason, count = "they are checked as an object of their own", int(is_keyless.sum())
+        what = "the effect of other calls on those without a key"
+        doubt = Omission(what, count, reason, f"{remedy}; if not, give them a key", may_hide_violation=True)
+        yield AlternativeReading(cause, remedy, _as_one_object, (doubt,))
 
 
-def _as_one_object(is_keyless: Rows, interpretation: Interpretation) -> list[Interpretation]:
-    """Give back the arguments that `watch` took for keys. If keys remain, leave out the calls without one."""
-    if interpretation.source.watched is not None:
-        whole = replace(interpretation.decisions, all_arguments=True).apply_to(interpretation.source)
-        if (whole.history.key == NIL).all():
-            return [whole]
-    return [interpretation.without(is_keyless)]
+def _restore_arguments(interpretation: Interpretation) -> list[Interpretation]:
+    """Give back the arguments that `watch` took for keys. Return no variant if keys remain."""
+    if interpretation.source.watched is None:
+        return []
+    whole = replace(interpretation.decisions, all_arguments=True).apply_to(interpretation.source)
+    return [whole] if (whole.history.key == NIL).all() else []
+
+
+def _excuse_keyless(is_keyless: Rows, interpretation: Interpretation) -> list[Interpretation]:
+    return _restore_arguments(interpretation) or [interpretation.without(is_keyless)]
+
+
+def _as_one_object(interpretation: Interpretation) -> list[Interpretation]:
+    return _restore_arguments(interpretation) or [
+        interpretation.change(lambda history: replace(history, key=np.full_like(history.key, NIL)))
+    ]
 
 
 def _iter_key_readings(

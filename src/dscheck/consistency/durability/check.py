@@ -121,7 +121,8 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
         return result
     # Without real time, this level compares the final reads with the writes.
     substitute = get_data_type(result.datatype).final_read_level
-    if not result.history.ordered_in_time and any(one.level == substitute for one in result.level_results):
+    counted = {*result.requested_levels, *(one.level for one in result.filter_by_verdict(Verdict.HOLDS))}
+    if not result.history.ordered_in_time and substitute in counted:
         return result
     levels = result.requested_levels
     if not interpretation.decisions.levels and metadata.promised_level:
