@@ -9,9 +9,9 @@ import pytest
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.events import EventQueue, RandomStream
-from dscheck.simulation.network import LinkFault, Network
-from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments
-from dscheck.simulation.servers.transport import Transport, get_segment
+from dscheck.simulation.network import LinkFault, Network, Packet
+from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment
+from dscheck.simulation.servers.transport import Transport
 from dscheck.simulation.settings import Settings
 
 SOURCE, DESTINATION = Address(1, 40_000), Address(2, 80)
@@ -23,11 +23,17 @@ class Link:
     def __init__(self, fault: str, probability: float) -> None:
         self.events, self.arrived = EventQueue(is_virtual=True, deadline=None), list[int]()
         self.network = Network(Settings(), 0, self.events, lambda packet: self.transport.receive(packet))
-        self.transport = Transport(
-            self.network, self.events, lambda packet: self.arrived.append(get_segment(packet).data[0])
-        )
+        self.transport = Transport(self.network, self.events, self.deliver, lambda *_, **__: None)
+        self.transport.send("n0", "n1", Segment(Kind.CONNECT, SOURCE, DESTINATION))
+        self.events.advance(SECOND)
         self.faults = self.network.get_link("n0", "n1").faults
         self.faults.append(LinkFault(Fault(fault, 0, 0, ()), probability, RandomStream(0, fault)))
+
+    def deliver(self, packet: Packet) -> None:
+        segment = get_segment(packet)
+        self.arrived += segment.data[:1]
+        if segment.kind is Kind.CONNECT:
+            self.transport.send("n1", "n0", Segment(Kind.ACCEPT, DESTINATION, SOURCE))
 
     def send(self, kind: Kind, count: int) -> None:
         for number in range(count):
@@ -61,5 +67,5 @@ def test_segments_survive_encoding_and_any_bytes_make_a_json_line() -> None:
     assert list(decode_segments(b"".join(one.encode() for one in segments))) == segments
     link = Link("drop", 0.0)
     link.transport.send("n0", "n1", segments[1])
-    body = json.loads(link.network.messages[0].line)["body"]
+    body = json.loads(link.network.messages[-1].line)["body"]
     assert body == {"type": "send <8", "port": 80, "bytes": 6, "text": '"a\\ b'}

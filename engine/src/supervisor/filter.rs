@@ -58,6 +58,9 @@ pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
         allowed.retain(|call| *call != listen);
     }
     allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
+    if has_network && rules.has_tcp_states {
+        allowed.retain(|call| *call != shutdown);
+    }
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
     let skip_if_equal = |value: u32, count: usize| sock_filter {

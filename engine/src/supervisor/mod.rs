@@ -185,6 +185,9 @@ impl Supervisor {
         if self.is_isolated {
             isolation::choose_next_process_id(&mut self.entropy);
         }
+        if let Some(network) = &mut self.network {
+            network.has_tcp_states = rules.has_tcp_states;
+        }
         if let Some(network) = self.network.as_mut().filter(|_| rules.has_linux_calls) {
             network.sockets.start(network.address)?;
         }

@@ -95,14 +95,16 @@ impl Supervisor {
                     ready.push(thread);
                 }
             }
-            // Only a real server has a `network`. Once all its threads wait, find the connections that it has
-            // closed, and add the segments that it has sent to the output of the turn.
-            if let Some(network) = self.network.as_mut().filter(|_| ready.is_empty()) {
+            // `must_end_turn` is set, for example, after an output at which a fault is to begin.
+            let is_last = next_time > until || self.streams.must_end_turn;
+            // Only a real server has a `network`. Once all its threads wait or the turn ends, find the
+            // connections that it has closed, and add the segments that it has sent to the output.
+            let is_due = ready.is_empty() || (is_last && self.rules.has_tcp_states);
+            if let Some(network) = self.network.as_mut().filter(|_| is_due) {
                 network.collect_closes();
                 self.capture_segments();
             }
-            // `must_end_turn` is set, for example, after an output at which a fault is to begin.
-            if next_time > until || self.streams.must_end_turn {
+            if is_last || self.streams.must_end_turn {
                 return Ok((next_time != NEVER).then_some(next_time));
             }
             if ready.is_empty() {

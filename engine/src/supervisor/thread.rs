@@ -22,6 +22,7 @@ use std::rc::Rc;
 use libc::user_regs_struct as Registers;
 use syscalls::Sysno;
 
+use super::calls::connections::Transfer;
 use super::clock::{NEVER, Time};
 use super::disk::PendingSync;
 use super::os;
@@ -96,6 +97,8 @@ pub enum Event {
         data: Vec<u8>,
         written: usize,
     },
+    /// A socket whose peer is another machine is writable.
+    Peer(Transfer),
     /// A simulated `fsync` or similar call, which ends at the deadline.
     Sync(PendingSync),
     /// A process ends, or the deadline comes. The call has been rewound, so that it is then tried again.
@@ -122,6 +125,7 @@ impl Wait {
                 entries.extend(files.iter().map(|(file, events)| os::poll_entry(file, *events)));
             }
             Event::Space { file, .. } => entries.push(os::poll_entry(file, libc::POLLOUT)),
+            Event::Peer(transfer) => entries.push(os::poll_entry(&transfer.socket, libc::POLLOUT)),
             _ => {}
         }
     }

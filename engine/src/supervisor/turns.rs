@@ -35,7 +35,7 @@ const TAG: u8 = 0;
 struct Request<'a> {
     /// The simulation's time. The program's clock may be ahead of it.
     now: Time,
-    /// The time up to which the program may run.
+    /// The time up to which the program may run. If it is negative, only the network handles its input.
     until: Time,
     /// How far a fault has moved the wall clock.
     clock_offset: Time,
@@ -100,7 +100,14 @@ impl Supervisor {
         // network sends in response become output of this turn. Any other program gets the input on stdin.
         if let Some(network) = &mut self.network {
             network.receive(request.input)?;
+            if request.until < 0 {
+                network.flush();
+                network.collect_closes();
+            }
             self.capture_segments();
+        }
+        if request.until < 0 {
+            return Ok(None);
         }
         let input = if self.network.is_some() { &[] } else { request.input };
         self.streams.begin_turn(input, request.stop_at_output);

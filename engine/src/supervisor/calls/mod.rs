@@ -20,9 +20,10 @@
 //! A blocking call takes three steps. `apply` stores a `Wait` in the thread, and other threads run. When the
 //! scheduler next chooses the thread, it calls `end_wait`. That completes the call, or stores the wait again.
 
-mod connections;
+pub mod connections;
 mod descriptors;
 pub mod disk_errors;
+mod early_connections;
 mod early_sockets;
 mod file_names;
 mod file_status;
@@ -144,7 +145,10 @@ impl Supervisor {
 
     fn apply(&mut self, call: Call, action: Action) -> io::Result<()> {
         match action {
-            Action::Execute if self.network.is_some() => self.execute_for_server(&call)?,
+            Action::Execute if self.network.is_some() => match self.preempt_kernel(&call) {
+                Some(action) => self.apply(call, action)?,
+                None => self.execute_for_server(&call)?,
+            },
             Action::Execute => self.run_to_next_stop(call.thread)?,
             Action::Return(result) => call.finish(result),
             Action::Fail(errno) => call.finish(-i64::from(errno)),
@@ -170,6 +174,7 @@ impl Supervisor {
     /// ```text
     /// event         the call waits for
     /// Space         room in a pipe for the rest of a large write
+    /// Peer          another machine to accept a connection, or to acknowledge data
     /// Sync          the deadline, at which a simulated fsync ends
     /// Retry         a process to end, or the deadline; the thread is set up to repeat the call
     /// Descriptors   one of these files to be ready; they are the supervisor's duplicates
@@ -189,6 +194,7 @@ impl Supervisor {
         let has_expired = deadline <= self.clock.now();
         let action = match event {
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
+            Event::Peer(transfer) => self.end_transfer(&call, transfer, deadline, is_interrupted)?,
             Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
             Event::Retry if has_expired || is_interrupted => Action::Done,
             // With a signal pending, the kernel returns at once, and knows whether to restart the call.

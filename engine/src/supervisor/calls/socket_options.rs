@@ -56,6 +56,7 @@ impl Supervisor {
             self.caveats.denials.insert("the effect of SO_RCVLOWAT".to_owned());
         }
         self.get_network().sockets.insert(file, socket);
+        self.configure_connection(file);
         Ok(Action::Return(0))
     }
 

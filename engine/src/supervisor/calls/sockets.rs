@@ -31,6 +31,7 @@ impl Supervisor {
                 Action::Execute
             }
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
+            shutdown => Action::Execute,
             setuid | setgid | setgroups => Action::Execute,
             _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),
             _ => return self.dispatch_early_call(call),
@@ -90,13 +91,12 @@ impl Supervisor {
         let size_place = match call.number {
             Sysno::recvfrom if fifth != 0 => sixth,
             Sysno::recvmsg if call.thread.read_words(second).is_some_and(|[place]| place != 0) => second + 8,
-            Sysno::accept | Sysno::accept4 | Sysno::connect => 0,
+            Sysno::accept | Sysno::accept4 => 0,
             _ => return self.run_to_next_stop(call.thread),
         };
         let Some((_, socket)) = self.find_tcp_socket(call) else { return self.run_to_next_stop(call.thread) };
         match call.number {
             Sysno::accept | Sysno::accept4 => self.accept_tcp(call, socket)?,
-            Sysno::connect => self.finish_connect(call), // it has waited for another machine
             _ if self.execute(call)? >= 0 => call.thread.write(size_place, &[0; 4]), // TCP names no sender
             _ => {}
         }

@@ -116,7 +116,7 @@ impl Supervisor {
             return Ok(self.deny("disconnecting a TCP socket with AF_UNSPEC", libc::EINVAL));
         }
         match names::read_peer(&file) {
-            Some(peer) if peer.is_remote() => return Ok(self.connect_again(peer)),
+            Some(peer) if peer.is_remote() => return Ok(self.repeat_connect(call, file, peer)),
             None if !socket.is_listening => {}
             _ => return Ok(Action::Fail(libc::EISCONN)),
         }
@@ -143,7 +143,7 @@ impl Supervisor {
             let peer = network.name_peer(&file, remote)?;
             network.sockets.insert(&file, socket);
             network.sockets.note_connection(&file, peer);
-            return self.connect_to_remote(file, peer);
+            return self.connect_to_peer(call, file, peer);
         }
         self.connect_locally(call, &file, socket, destination)
     }
@@ -213,6 +213,7 @@ impl Supervisor {
             return_address(call, &socket, peer);
         }
         sockets.insert(&file, socket);
+        self.configure_connection(&file);
         Ok(())
     }
 }

@@ -7,104 +7,49 @@
 //! server A <-> Unix socket <-> supervisor A <-> segments <-> supervisor B <-> Unix socket <-> server B
 //! ```
 //!
-//! Segments to send collect in `Network::output`, and `receive` handles those that arrive. The simulation
-//! carries them, and delivers those of a connection once each, and in order.
+//! Segments to send collect in `Network::output`, and `receive` handles those that arrive. The simulation's
+//! transport carries them, keeps them in order, and has TCP's timers. *Notices* have the format of segments,
+//! but pass only between the transport and the supervisor.
 //!
-//! A Unix socket connects at once, but a TCP socket must not become writable before its peer has accepted. So
-//! `connect` fills the socket's send buffer with *filler*, which is removed when ACCEPT arrives.
-//!
-//! The *supervisor* is the process that traces one server, the *program*, and handles its system calls. Each
-//! Unix socket has a `Name`, which holds two internet addresses. For a socket of the program, `own` is the
-//! address to which the program has bound it, and `peer` is unset (`Name::local`). A socket of the supervisor
-//! *stands for* another machine: `own` is that machine's address, and `peer` is the program's. The parameters
-//! called `peer` hold such a name, because that socket is the peer of the program's socket. So `peer.own` is
-//! the other machine, and `peer.peer` is the program.
-//!
-//! One connection from A to B goes as follows:
+//! The supervisor's end of a connection has a `Name`, in which `own` is the other machine and `peer` is the
+//! program. The parameters called `peer` hold such a name.
 //!
 //! ```text
-//! program A   supervisor A               segment      supervisor B             program B
-//! connect     `connect` adds filler      CONNECT ->   `accept`                 can accept
-//! writable    `receive` removes filler   <- ACCEPT    (RESET if none listens)
-//! write       `send`                     DATA ->      `receive`, `flush`       can read
-//! close       `collect_closes`           CLOSE ->     `receive`, `flush`       reads the end of the stream
+//! program A   supervisor A       segment      supervisor B         program B
+//! connect     `connect`          CONNECT ->   `accept`             can accept
+//! writable    `receive`          <- ACCEPT    (RESET if none listens)
+//! write       `Connection::send` DATA ->      `receive`, `flush`   can read
+//! close       `collect_closes`   CLOSE ->     `receive`, `flush`   reads the end of the stream
 //! ```
-//!
-//! The supervisor's scheduler calls `flush` before it chooses a thread to run, and `collect_closes` when no
-//! thread is ready.
 
+mod connection;
 pub mod internet;
 pub mod names;
+mod segments;
 pub mod sockets;
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::ops::Range;
 
-use super::os;
+use connection::{Connection, Failure};
 use names::Name;
+pub use segments::kind;
 
 const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
-/// A segment has its kind, its source and destination, and the size of the data that follows.
-const HEADER_SIZE: usize = 1 + 6 + 6 + 4;
-
-/// The kinds of segments, as in `simulation/servers/segments.py`.
-pub mod kind {
-    pub const CONNECT: u8 = 0;
-    pub const ACCEPT: u8 = 1;
-    pub const DATA: u8 = 2;
-    pub const CLOSE: u8 = 3;
-    pub const RESET: u8 = 4;
-    pub const DATAGRAM: u8 = 5;
-}
-
-/// The supervisor's end of a connection.
-struct Connection {
-    socket: File,
-    /// The bytes that keep the program's socket from being writable until the other machine accepts.
-    filler: usize,
-    /// The data for which the program's socket has no space yet.
-    unwritten: VecDeque<u8>,
-    /// The `CLOSE` or `RESET` that follows that data.
-    ending: Option<u8>,
-    /// Whether the other machine has been sent the `CLOSE` for the program's end.
-    has_sent_close: bool,
-}
-
-impl Connection {
-    fn new(socket: File, filler: usize) -> Connection {
-        Connection { socket, filler, unwritten: VecDeque::new(), ending: None, has_sent_close: false }
-    }
-
-    /// Passes on what has arrived. Returns false if the connection is over.
-    fn flush(&mut self) -> bool {
-        if !self.unwritten.is_empty() {
-            match names::send(&self.socket, self.unwritten.make_contiguous(), None) {
-                Ok(count) => drop(self.unwritten.drain(..count)),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(_) => self.unwritten.clear(), // the program has closed it, which `collect_closes` reports
-            }
-        }
-        // The ending takes effect after all data. RESET ends the connection. CLOSE ends only this direction,
-        // so the program can still write.
-        match self.ending.take_if(|_| self.unwritten.is_empty()) {
-            Some(kind::RESET) => return false,
-            Some(_) => names::shut_down_writing(&self.socket),
-            None => {}
-        }
-        true
-    }
-}
 
 pub struct Network {
     pub address: Ipv4Addr,
     /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
     last_port: u16,
-    /// By the name of the supervisor's end, in which `own` is the other machine and `peer` is the program.
-    connections: BTreeMap<Name, Connection>,
+    /// See `Rules`.
+    pub has_tcp_states: bool,
+    pub connections: BTreeMap<Name, Connection>,
+    /// The errors that the program has yet to get, other than the `ECONNRESET` that its socket has anyway.
+    pub failures: BTreeMap<Name, Failure>,
     /// The sockets from which the datagrams of other machines come.
     datagram_sources: BTreeMap<Name, File>,
     /// The segments to send.
@@ -118,16 +63,22 @@ impl Network {
         Network {
             address,
             last_port: EPHEMERAL_PORTS.end,
+            has_tcp_states: false,
             connections: BTreeMap::new(),
+            failures: BTreeMap::new(),
             datagram_sources: BTreeMap::new(),
             output: Vec::new(),
             sockets: Default::default(),
         }
     }
 
-    /// Drops all connections without sending a segment. It is called when the program is killed.
+    /// Ends the connections of a program that has been killed.
     pub fn forget_connections(&mut self) {
+        if self.has_tcp_states {
+            self.collect_closes();
+        }
         self.connections.clear();
+        self.failures.clear();
         self.datagram_sources.clear();
         self.sockets.clear();
     }
@@ -174,18 +125,32 @@ impl Network {
 
     /// Begins to connect a stream socket to another machine. It becomes writable when that has answered.
     pub fn connect(&mut self, socket: &File, peer: Name) -> io::Result<()> {
-        let (own_end, mut filler) = (names::connect_to_new(socket, peer)?, 0);
-        while os::is_ready(socket, libc::POLLOUT) {
-            filler += names::send(socket, &[0; 1 << 14], None)?;
+        if self.has_tcp_states && self.connections.contains_key(&peer) {
+            self.collect_closes(); // the program has reused the port of a socket that it has just closed
         }
-        self.connections.insert(peer, Connection::new(own_end, filler));
+        let mut connection = Connection::new(names::connect_to_new(socket, peer)?, peer, true);
+        if !self.has_tcp_states {
+            connection.add_filler(socket);
+        }
+        self.failures.remove(&peer);
+        self.connections.insert(peer, connection);
         self.send(kind::CONNECT, peer, &[]);
         Ok(())
     }
 
+    /// Applies the options of the program's socket to its connection. A new socket needs this too.
+    pub fn configure(&mut self, socket: &File, peer: Name) {
+        if let (Some(connection), Some(entry)) = (self.connections.get_mut(&peer), self.sockets.get(socket)) {
+            connection.configure(socket, entry, &mut self.output);
+            if connection.find_failure().is_some() {
+                self.flush();
+            }
+        }
+    }
+
     /// Returns whether the other machine has accepted. It is None if the connection was refused, or is over.
     pub fn is_established(&self, peer: Name) -> Option<bool> {
-        self.connections.get(&peer).map(|connection| connection.filler == 0)
+        self.connections.get(&peer).map(|connection| !connection.is_connecting)
     }
 
     /// Returns the supervisor's datagram socket with this name, and creates it at the first use. A datagram
@@ -199,30 +164,26 @@ impl Network {
 
     /// Appends a segment from the program to the machine for which `peer` stands.
     pub fn send(&mut self, kind: u8, peer: Name, data: &[u8]) {
-        self.output.push(kind);
-        self.output.extend([peer.peer, peer.own].map(names::encode_address).as_flattened());
-        self.output.extend((data.len() as u32).to_be_bytes());
-        self.output.extend(data);
+        segments::append(&mut self.output, kind, peer, data);
     }
 
-    /// Handles segments of other machines.
-    pub fn receive(&mut self, mut input: &[u8]) -> io::Result<()> {
-        while let Some((header, rest)) = input.split_first_chunk::<HEADER_SIZE>() {
-            let peer =
-                Name { own: names::decode_address(&header[1..]), peer: names::decode_address(&header[7..]) };
-            let size = u32::from_be_bytes([header[13], header[14], header[15], header[16]]);
-            let data;
-            (data, input) = rest.split_at(size as usize);
-            // A segment of an unknown connection is dropped. If it has data, the sender gets RESET, as in
-            // TCP. In a known connection, `ending` is one of the remaining kinds, CLOSE or RESET.
-            match (header[0], self.connections.get_mut(&peer)) {
+    /// Handles the segments of other machines, and the notices of the transport.
+    pub fn receive(&mut self, input: &[u8]) -> io::Result<()> {
+        for (segment_kind, peer, data) in segments::decode(input) {
+            match (segment_kind, self.connections.get_mut(&peer)) {
                 (kind::CONNECT, _) => self.accept(peer),
                 (kind::DATAGRAM, _) => self.deliver_datagram(peer, data)?,
                 (kind::ACCEPT, Some(connection)) => {
-                    let mut filler = vec![0; std::mem::take(&mut connection.filler)];
-                    (&connection.socket).read_exact(&mut filler)?;
+                    connection.is_connecting = false;
+                    connection.remove_filler(self.has_tcp_states.into());
                 }
                 (kind::DATA, Some(connection)) => connection.unwritten.extend(data),
+                (kind::ACK, Some(connection)) => {
+                    let bytes = data.try_into().map(u64::from_be_bytes).map_err(io::Error::other)?;
+                    connection.acknowledge(bytes, &mut self.output);
+                }
+                (kind::ABORT, Some(connection)) => connection.abort(data[0].into()),
+                (kind::RESET, Some(connection)) if self.has_tcp_states => connection.abort(libc::ECONNRESET),
                 (ending, Some(connection)) => connection.ending = Some(ending),
                 (kind::DATA, None) => self.send(kind::RESET, peer, &[]),
                 _ => {}
@@ -234,13 +195,21 @@ impl Network {
     /// Connects a socket that stands for another machine to the program's listener, and sends the answer.
     fn accept(&mut self, peer: Name) {
         self.connections.remove(&peer);
+        self.failures.remove(&peer);
         let socket = names::create(libc::SOCK_STREAM, peer).and_then(|socket| {
             self.sockets.try_listener(peer, |name| names::connect(&socket, name)).map(|()| socket)
         });
-        self.send(if socket.is_ok() { kind::ACCEPT } else { kind::RESET }, peer, &[]);
-        if let Ok(socket) = socket {
-            self.connections.insert(peer, Connection::new(socket, 0));
-        }
+        let answer = match socket {
+            Ok(socket) => {
+                self.connections.insert(peer, Connection::new(socket, peer, false));
+                kind::ACCEPT
+            }
+            Err(error) if self.has_tcp_states && error.kind() != io::ErrorKind::ConnectionRefused => {
+                kind::OVERFLOW
+            }
+            Err(_) => kind::RESET,
+        };
+        self.send(answer, peer, &[]);
     }
 
     /// A datagram is lost if no socket takes it.
@@ -253,27 +222,40 @@ impl Network {
         Ok(())
     }
 
-    /// Passes the data that has arrived to the program's sockets, as far as it fits.
+    /// Passes the data and the errors that have arrived to the program's sockets, as far as the data fits.
     pub fn flush(&mut self) {
-        self.connections.retain(|_, connection| connection.flush());
+        self.connections.retain(|peer, connection| {
+            let is_open = connection.flush();
+            if let Some(failure) = connection.find_failure() {
+                if failure.errno != libc::ECONNRESET {
+                    self.failures.insert(*peer, failure);
+                }
+                return false;
+            }
+            if self.has_tcp_states {
+                connection.update_window(&mut self.output);
+            }
+            is_open
+        });
     }
 
-    /// Sends CLOSE for each connection on which the program has stopped writing.
+    /// Sends CLOSE or RESET for each connection on which the program has stopped writing.
     ///
     /// The supervisor does not intercept `close`, so it polls its own ends instead. Any event means that the
     /// program writes no more. `POLLHUP` means that both directions have ended, so the connection is removed.
     pub fn collect_closes(&mut self) {
-        let events = names::poll(self.connections.values().map(|connection| &connection.socket));
-        let closed = self.connections.keys().zip(events).filter(|(_, events)| *events != 0);
-        for (peer, events) in closed.map(|(peer, events)| (*peer, events)).collect::<Vec<_>>() {
-            let connection = self.connections.get_mut(&peer).expect("it was just polled");
-            if !std::mem::replace(&mut connection.has_sent_close, true) {
-                self.send(kind::CLOSE, peer, &[]);
+        let mut all_events =
+            names::poll(self.connections.values().map(|connection| &connection.socket)).into_iter();
+        self.connections.retain(|_, connection| {
+            let events = all_events.next().unwrap_or(0);
+            let is_over = events & libc::POLLHUP != 0;
+            if is_over && self.has_tcp_states {
+                connection.release(events, &mut self.output);
+            } else if events != 0 {
+                connection.send_close(&mut self.output);
             }
-            if events & libc::POLLHUP != 0 {
-                self.connections.remove(&peer);
-            }
-        }
+            !is_over
+        });
     }
 }
 

@@ -61,7 +61,6 @@ impl Socket {
     }
 
     /// Returns the seconds of `SO_LINGER`, if it is on.
-    #[allow(dead_code)]
     pub fn read_linger(&self) -> Option<i32> {
         self.read_field(libc::SOL_SOCKET, libc::SO_LINGER, 1).filter(|_| self.has_flag(libc::SO_LINGER))
     }

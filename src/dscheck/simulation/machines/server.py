@@ -16,6 +16,7 @@ from dataclasses import asdict
 from typing import NamedTuple
 
 from dscheck.simulation.machines.launcher import Connection
+from dscheck.simulation.machines.machine import Turn
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedMachine
 
@@ -74,6 +75,10 @@ class ServerMachine(SupervisedMachine):
         for other in others:
             self._execute_as(*other, "add_program")
         self._is_running = True
+
+    def run_kernel(self, now: int, data: bytes) -> Turn:
+        """Handle segments without running any program, as a kernel does for one that is paused or dead."""
+        return self.run(now, -1, data)
 
     def _execute_as(self, program: Program, user: User | None, method: str, *arguments: object) -> None:
         """Start a program as a user, by calling this method of the supervisor with these arguments."""

@@ -1,28 +1,28 @@
 """A node whose programs are real servers.
 
-Its input and output are not JSON lines, but *segments*: the opening of a connection, one write to it, or its
-end. It gets no setup requests, such as Maelstrom's `init`. It also does what the kernel would do for a dead
-server: a kill resets its open connections, and while it is down, new ones are refused.
+Its input and output are segments, not JSON lines, and it gets no setup requests. Like any `Node`, it runs in
+turns. Its kernel works even while its programs do not:
 
-Like any `Node`, it runs in *turns*. `receive` puts a packet into the inbox of `_process`, which is None while
-the node is down, and requests a turn. In the turn, the base class passes the bytes from `_drain_inbox` to the
-programs, runs them, and calls `_handle_output` with what they send.
+    the node is    its connections                                      a new connection
+    paused         take data until their buffers are full               is accepted until the queue is full
+    killed         are closed, or reset if they have unread data        is refused
+    without power  are forgotten without a segment, and so half-open    gets no answer
 
-A turn may run ahead of the run's clock, `_events.now`. So output is scheduled for the time at which it was
-written, and `last_output` keeps the latest such time. A reset waits for that time, so that it does not
-overtake the data.
+A turn may run ahead of the run's clock. So output is scheduled for the time at which it was written, and what
+follows from a fault waits for the latest such time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 from dscheck.simulation.envelopes import is_client
 from dscheck.simulation.machines.server import ServerMachine
 from dscheck.simulation.network import Packet
 from dscheck.simulation.nodes import Node, Process, Surroundings
-from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments
-from dscheck.simulation.servers.transport import get_segment
+from dscheck.simulation.servers.segments import Address, Kind, Segment, decode_segments, get_segment
+from dscheck.simulation.servers.transport import Transport
 
 
 class ServerNode(Node):
@@ -41,8 +41,6 @@ class ServerNode(Node):
     ) -> None:
         super().__init__(name, machine, (), surroundings)
         self._send_segment, self._find_name = send, find_name
-        self._connections: dict[tuple[Address, Address], None] = {}
-        """The own and the other address of each connection that it has not closed."""
 
     def request_turn(self) -> None:
         if self._process:
@@ -52,46 +50,74 @@ class ServerNode(Node):
         super()._boot()
         self.request_turn()
 
-    def kill(self, *, loses_power: bool) -> bool:
-        """End its programs. Its peers get what it has sent, and then a reset of each connection."""
-        time = max(self._events.now, self.last_output)  # it may have run ahead of the run's clock
-        for own, other in self._connections:
-            self._events.schedule(time, self._send_segment, Segment(Kind.RESET, own, other))
-        self._connections.clear()
-        return super().kill(loses_power=loses_power)
+    def _after_output(self, action: Callable[..., None], *arguments: Any) -> None:
+        """Schedule an action so that it does not overtake what the node has sent."""
+        self._events.schedule(max(self._events.now, self.last_output), action, *arguments)
 
-    def receive(self, packet: Packet) -> None:
-        segment = get_segment(packet)
-        if self._process is None:
-            packet.message.fate = "down"
-            if reply := segment.refuse():
-                self._events.schedule(max(self._events.now, self.last_output), self._send_segment, reply)
-            return
-        self._track(segment.kind, segment.destination, segment.source)
-        self._process.inbox.append(packet)
-        self.request_turn()
-
-    def _track(self, kind: Kind, own: Address, other: Address) -> None:
-        """Note that a connection has begun, or needs no reset any more."""
-        if kind is Kind.CONNECT:
-            self._connections[own, other] = None
-        elif kind is Kind.RESET:
-            self._connections.pop((own, other), None)
-
-    def _drain_inbox(self, process: Process) -> bytes:
-        packets, process.inbox = process.inbox, []
-        for packet in packets:
-            packet.mark_received(self._events.now)
-        return b"".join(get_segment(packet).encode() for packet in packets)
+    def _refuse(self, packet: Packet) -> None:
+        packet.message.fate = "down"
+        if reply := get_segment(packet).refuse():
+            self._after_output(self._send_segment, reply)
 
     def _handle_output(self, process: Process, time: int, data: bytes) -> None:
         self.last_output = time
         for segment in decode_segments(data):
-            # Once it has closed a connection, a kill need not reset that.
-            kind = Kind.RESET if segment.kind is Kind.CLOSE else segment.kind
-            self._track(kind, segment.source, segment.destination)
-            self._events.schedule(time, self._send_segment, segment)
-            if segment.data:
-                # A fault of the plan may be waiting for this node's next reply to a client, or other message.
-                is_reply = is_client(self._find_name(segment.destination))
-                self._fire_watches(time, "reply" if is_reply else "message")
+            self._emit(time, segment)
+
+    def _emit(self, time: int, segment: Segment) -> None:
+        self._events.schedule(time, self._send_segment, segment)
+        if segment.data and segment.kind in (Kind.DATA, Kind.DATAGRAM):
+            # A fault of the plan may be waiting for this node's next reply to a client, or other message.
+            is_reply = is_client(self._find_name(segment.destination))
+            self._fire_watches(time, "reply" if is_reply else "message")
+
+
+class TcpNode(ServerNode):
+    """A node whose connections have their state in `transport`."""
+
+    def __init__(self, transport: Transport, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._transport = transport
+        self._input = bytearray()
+        """The segments and notices for its next turn."""
+
+    def receive(self, packet: Packet) -> None:
+        if self._process is None:
+            self._refuse(packet)
+        else:
+            packet.mark_received(self._events.now)
+            self.add_input(get_segment(packet), is_urgent=True)
+
+    def add_input(self, segment: Segment, *, is_urgent: bool) -> None:
+        """Pass a segment or a notice to the supervisor, in a turn of its own if it is urgent."""
+        if self._process:
+            self._input += segment.encode()
+            if is_urgent:
+                self.request_turn()
+
+    def kill(self, *, loses_power: bool) -> bool:
+        process = self._process
+        has_effect = super().kill(loses_power=loses_power)
+        if process:
+            # The supervisor reports how the kernel ends each connection of the dead programs.
+            turn = self.machine.run_kernel(self._events.now, self._drain_inbox(process))
+            if not loses_power:
+                self._read_output(process, turn)
+        if loses_power:
+            self._after_output(self._transport.lose_power, self.name)
+        return has_effect
+
+    def _boot(self) -> None:
+        if self._needed_starts == 1:  # no other fault keeps it down
+            self._after_output(self._transport.restore_power, self.name)
+        super()._boot()
+
+    def _take_turn(self, process: Process, time: int) -> None:
+        super()._take_turn(process, time)
+        if self.pause_faults and self._input and process is self._process:
+            self._read_output(process, self.machine.run_kernel(self._events.now, self._drain_inbox(process)))
+
+    def _drain_inbox(self, process: Process) -> bytes:
+        data = bytes(self._input)
+        self._input.clear()
+        return data

@@ -1,7 +1,8 @@
 """*Segments*: the units in which simulated servers and their clients exchange TCP and UDP traffic.
 
 A segment is one event of a connection (its opening, one write, or its end), or one datagram. The supervisor,
-which traces a server, takes and returns them in the format of `Segment.encode`.
+which traces a server, takes and returns them in the format of `Segment.encode`. A *notice* has the same
+format, but passes only between a supervisor and the transport, and never crosses the network.
 
 >>> write = Segment(Kind.DATA, Address(host=254, port=32768), Address(host=1, port=6379), b"GET x")
 >>> list(decode_segments(write.encode())) == [write]
@@ -17,7 +18,10 @@ import re
 from collections.abc import Iterator
 from enum import IntEnum
 from struct import Struct
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+from dscheck.simulation.envelopes import Envelope, is_client
+from dscheck.simulation.network import Packet
 
 EPHEMERAL_PORTS: Final = range(32768, 61000)
 """The ports of the side that connects."""
@@ -38,6 +42,26 @@ class Kind(IntEnum):
     CLOSE = 3
     RESET = 4
     DATAGRAM = 5
+
+    # The notices of a supervisor.
+    OVERFLOW = 6
+    """The accept queue is full, so the CONNECT was dropped."""
+    RELEASE = 7
+    """The program has closed its socket, and not just shut down writing."""
+    TIMERS = 8
+    """The program has set options of the connection's timers, which are the data."""
+    FULL = 9
+    """The send buffer is full, so the next ACK is urgent."""
+    ZERO_WINDOW = 10
+    """The receive buffer is full."""
+    WINDOW_UPDATE = 11
+    """It has space again."""
+
+    # The notices to a supervisor.
+    ACK = 12
+    """The data is the number of bytes that the peer has acknowledged so far."""
+    ABORT = 13
+    """The connection is over. The data is the `errno` for the program."""
 
 
 class Address(NamedTuple):
@@ -88,6 +112,30 @@ class Segment(NamedTuple):
             return port
         text = _UNPRINTABLE.sub(b" ", self.data[:_SHOWN_BYTES]).strip().decode()
         return f'{port},"bytes":{len(self.data)},"text":{json.dumps(text)}'
+
+
+def build_envelope(
+    sender: str, receiver: str, segment: Segment, number: int, received: int, **further: Any
+) -> Envelope:
+    """Wrap a segment as a message of the network. The JSON line only describes it, for the run's trace.
+
+    `number` counts the sender's segments in this connection, and `received` those that it has got.
+    """
+    label = segment.classify()
+    fields = f'"type":"{label}",{segment.format_fields()}'
+    # A diagram pairs a client's request with its reply by `msg_id` and `in_reply_to`, as in Maelstrom's
+    # protocol. A segment to a client counts as the reply to the last one that was delivered from it.
+    if is_client(sender):
+        fields += f',"msg_id":{number}'
+    elif is_client(receiver):
+        fields += f',"in_reply_to":{received - 1}'
+    line = f'{{"src":"{sender}","dest":"{receiver}","body":{{{fields}}}}}'.encode()
+    return Envelope(sender, receiver, {"type": label, "segment": segment, "number": number, **further}, line)
+
+
+def get_segment(packet: Packet) -> Segment:
+    segment: Segment = packet.envelope.body["segment"]
+    return segment
 
 
 def decode_segments(data: bytes) -> Iterator[Segment]:

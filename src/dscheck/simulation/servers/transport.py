@@ -1,123 +1,404 @@
-"""TCP's guarantee on a network that loses, repeats and reorders: each segment arrives once, and in order.
+"""The TCP of all hosts: the order of segments, their retransmission, and the timers of connections.
 
-A *segment* is one write to a socket, or the opening or end of a connection. Those of each direction are
-numbered:
+The segments of each direction are numbered, so that each is delivered once and in order:
 
     0 is sent, and dropped
     1 is sent and arrives, but is kept back
-    200 ms later, 0 is sent again and arrives; 0 and 1 are delivered
+    200 ms later, 0 is sent again and arrives; 0 and 1 are delivered, and acknowledged
 
-A lost segment is sent again until it arrives, so a partition stalls a connection. The simulation knows what
-it has lost, so there are no acknowledgements, and no windows. A datagram is sent once, and delivered as often
-as it arrives.
+Acknowledgements and keep-alive probes are no messages. The transport sees both ends of a connection, and
+lets them take effect at once unless their link is cut. A RESET is a message, but is sent only once. So is a
+datagram, which is delivered as often as it arrives.
 
-The network carries an `Envelope`: a sender, a receiver and a body. It passes each copy that arrives to
-`Transport.receive`, as a `Packet`. Each transmission is also a `Message` in the run's trace, whose `fate` is
-"pending" while it is on its way, and otherwise says what became of it, such as "dropped" or "partitioned".
+An end that was reset, timed out or lost its power is *gone*, and its host answers its segments with RESET.
+Until the other end learns that, the connection is *half-open*.
+
+The buffers are in each node's supervisor, which exchanges notices with the transport; see `Kind`.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+import errno
+from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Final
+from struct import Struct
+from typing import Final, NamedTuple, Protocol
 
-from dscheck.harness.plan import MILLISECOND
+from dscheck.harness.plan import MILLISECOND, SECOND
 from dscheck.simulation.envelopes import Envelope, is_client
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.network import Network, Packet
-from dscheck.simulation.servers.segments import Address, Kind, Segment
+from dscheck.simulation.servers.segments import Address, Kind, Segment, build_envelope, get_segment
 from dscheck.simulation.trace import Message
 
-_RETRANSMISSION_TIME: Final = 200 * MILLISECOND
-"""The least time that Linux waits before it sends a segment again."""
+RETRANSMISSION_TIME: Final = 200 * MILLISECOND
+"""The least time that Linux waits before it sends a segment again. Here it does not grow."""
+_RETRANSMISSION_LIMIT: Final = 925 * SECOND
+"""How long Linux retransmits with the default of `tcp_retries2`."""
+_ORPHAN_LIMIT: Final = 102 * SECOND
+"""The same for a socket that the program has closed."""
+_MAX_SYN_INTERVAL_SECONDS: Final = 120
+_UNREPORTED_BYTES: Final = 2048
+"""A supervisor whose send buffer has space is notified only of more acknowledged bytes than this."""
+_TIMERS: Final = Struct(">5I")
+_LOSSES: Final = ("partition", "drop")
+
+
+class _Timers(NamedTuple):
+    """A socket's options, with the units and the defaults of Linux."""
+
+    keep_alive_idle: int = 0
+    """In seconds; 0 without `SO_KEEPALIVE`."""
+    keep_alive_interval: int = 75
+    keep_alive_count: int = 9
+    user_timeout: int = 0
+    """In milliseconds; 0 for none."""
+    syn_retries: int = 6
 
 
 @dataclass(slots=True)
-class _Flow:
-    """One direction of a connection."""
+class _Unacknowledged:
+    number: int
+    size: int
+    envelope: Envelope
+    first_sent: int
+    message: Message
+    """The last transmission. Its `fate` is "pending" while it is on its way."""
+
+
+@dataclass(slots=True, eq=False)
+class _End:
+    """One host's end of a connection."""
+
+    name: str
+    """The node or the client."""
+    peer_name: str
+    address: Address
+    peer_address: Address
+    peer: _End | None = None
+    """None until the CONNECT has arrived."""
+    timers: _Timers = field(default_factory=_Timers)
+
+    is_connecting: bool = False
+    has_sent_close: bool = False
+    has_received_close: bool = False
+    is_orphan: bool = False
+    """Whether the program has closed its socket."""
+    is_gone: bool = False
 
     sent: int = 0
-    """The number of segments so far, which is also the number of the next."""
-    delivered: int = 0
-    """The number of segments that were passed to `deliver`, which is also the number of the next."""
-    missing: dict[int, tuple[Envelope, Message]] = field(default_factory=dict)
-    """The segments that have not arrived, by their numbers, each with its last transmission."""
-    early: dict[int, Packet] = field(default_factory=dict)
-    """The segments that wait for an earlier one."""
+    """The number of its segments so far, which is also the number of the next."""
+    unacknowledged: deque[_Unacknowledged] = field(default_factory=deque)
+    acknowledged_bytes: int = 0
+    reported_bytes: int = 0
+    """The `acknowledged_bytes` in the last ACK to the supervisor."""
+    is_full: bool = False
+    last_progress: int = 0
+    """When the peer last acknowledged a segment, or answered a probe of its zero window."""
     has_timer: bool = False
     """Whether a call of `_retransmit` is scheduled."""
 
+    delivered: int = 0
+    """The number of the next segment to deliver."""
+    early: dict[int, Packet] = field(default_factory=dict)
+    """The segments that wait for an earlier one."""
+    has_zero_window: bool = False
 
-def get_segment(packet: Packet) -> Segment:
-    segment: Segment = packet.envelope.body["segment"]
-    return segment
+    last_heard: int = 0
+    unanswered_probes: int = 0
+    next_probe: int | None = None
+    """The time of its next keep-alive check. One that was scheduled for another time is obsolete."""
+
+    @property
+    def live_peer(self) -> _End | None:
+        return self.peer if self.peer and not self.peer.is_gone else None
+
+    @property
+    def is_half_open(self) -> bool:
+        """Whether its program may still wait for a peer that is gone."""
+        return not (self.live_peer or self.is_connecting or self.is_orphan or self.has_received_close)
+
+    def has(self, number: int) -> bool:
+        return number < self.delivered or number in self.early
+
+
+class Notify(Protocol):
+    def __call__(self, segment: Segment, *, is_urgent: bool) -> None: ...
 
 
 class Transport:
-    """Sits between the sockets and the `network`. `deliver` gets the segments of each flow in order."""
+    """Sits between the sockets and the `network`. `deliver` gets segments, and `notify` gets notices."""
 
-    def __init__(self, network: Network, events: EventQueue, deliver: Callable[[Packet], None]) -> None:
-        self._network, self._events, self._deliver = network, events, deliver
-        self._flows = defaultdict[tuple[Address, Address], _Flow](_Flow)
+    def __init__(
+        self, network: Network, events: EventQueue, deliver: Callable[[Packet], None], notify: Notify
+    ) -> None:
+        self._network, self._events, self._deliver, self._notify = network, events, deliver, notify
+        self._ends: dict[tuple[Address, Address], _End] = {}
+        """By the own and the peer's address. An end leaves when it is gone, or both directions are closed."""
+        self._without_power: set[str] = set()
 
     def send(self, sender: str, receiver: str, segment: Segment) -> None:
-        """Send a segment as a message of the network.
+        """Take a segment or a notice from a node or a client."""
+        kind, addresses = segment.kind, (segment.source, segment.destination)
+        end = self._ends.get(addresses)
+        if kind is Kind.DATAGRAM:
+            self._network.send(sender, build_envelope(sender, receiver, segment, 0, 0))
+        elif kind is Kind.CONNECT:
+            if end:
+                self._remove(end)
+            end = self._ends[addresses] = _End(sender, receiver, *addresses, is_connecting=True)
+            self._enqueue(end, segment)
+        elif end is None:
+            pass  # the sender has yet to learn that the connection is over
+        elif kind is Kind.OVERFLOW or (end.is_connecting and kind in (Kind.CLOSE, Kind.RESET)):
+            self._remove(end)
+        elif kind is Kind.RESET:
+            self._remove(end)
+            self._send_reset(end)
+        elif kind in (Kind.ACCEPT, Kind.DATA, Kind.CLOSE):
+            end.has_sent_close |= kind is Kind.CLOSE
+            self._enqueue(end, segment)
+        else:
+            self._handle_notice(end, segment)
 
-        The envelope's body carries the segment itself. Its JSON line only describes that, for the run's
-        trace.
-        """
-        flow, label = self._flows[segment.source, segment.destination], segment.classify()
-        fields = f'"type":"{label}",{segment.format_fields()}'
-        # A diagram pairs a client's request with its reply by `msg_id` and `in_reply_to`, as in Maelstrom's
-        # protocol. A segment to a client counts as the reply to the last one that was delivered from it.
-        if is_client(sender):
-            fields += f',"msg_id":{flow.sent}'
-        elif is_client(receiver):
-            fields += f',"in_reply_to":{self._flows[segment.destination, segment.source].delivered - 1}'
-        line = f'{{"src":"{sender}","dest":"{receiver}","body":{{{fields}}}}}'.encode()
-        envelope = Envelope(sender, receiver, {"type": label, "segment": segment, "number": flow.sent}, line)
-        if segment.kind is Kind.DATAGRAM:
-            self._network.send(sender, envelope)
-            return
-        flow.sent += 1
-        self._transmit(flow, envelope)
-        if not flow.has_timer:
-            self._start_timer(flow)
+    def _handle_notice(self, end: _End, notice: Segment) -> None:
+        match notice.kind:
+            case Kind.RELEASE:
+                end.is_orphan = True
+            case Kind.TIMERS:
+                end.timers = _Timers(*_TIMERS.unpack(notice.data))
+                self._schedule_probe(end, self._events.now)
+            case Kind.FULL:
+                end.is_full = True
+                self._report_acknowledged(end)
+            case Kind.ZERO_WINDOW | Kind.WINDOW_UPDATE:
+                end.has_zero_window = notice.kind is Kind.ZERO_WINDOW
+                if peer := end.live_peer:
+                    self._acknowledge(peer)
 
-    def receive(self, packet: Packet) -> None:
-        segment, number = get_segment(packet), packet.envelope.body["number"]
-        if segment.kind is Kind.DATAGRAM:
-            self._deliver(packet)
-            return
-        flow = self._flows[segment.source, segment.destination]
-        if flow.missing.pop(number, None) is None:  # a duplicate, which only the trace shows
-            packet.mark_received(self._events.now)
-            return
-        flow.early[number] = packet
-        while flow.delivered in flow.early:
-            flow.delivered += 1
-            self._deliver(flow.early.pop(flow.delivered - 1))
+    def _enqueue(self, end: _End, segment: Segment) -> None:
+        envelope = build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end)
+        end.unacknowledged.append(
+            _Unacknowledged(end.sent, len(segment.data), envelope, self._events.now, self._transmit(envelope))
+        )
+        end.sent += 1
+        self._start_timer(end)
 
-    def _transmit(self, flow: _Flow, envelope: Envelope) -> Message:
-        """Send a segment once, and return its entry in the trace, whose `fate` shows whether it was lost."""
+    def _transmit(self, envelope: Envelope) -> Message:
+        """Send a segment once, and return its entry in the trace."""
         index = len(self._network.messages)
         self._network.send(envelope.src, envelope)
-        message = self._network.messages[index]
-        flow.missing[envelope.body["number"]] = envelope, message
-        return message
+        return self._network.messages[index]
 
-    def _start_timer(self, flow: _Flow) -> None:
-        flow.has_timer = True
-        self._events.schedule(self._events.now + _RETRANSMISSION_TIME, self._retransmit, flow)
+    def _send_reset(self, end: _End) -> None:
+        segment = Segment(Kind.RESET, end.address, end.peer_address)
+        self._transmit(build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end))
 
-    def _retransmit(self, flow: _Flow) -> None:
-        """Send the lost segments again, but only the first of them while a partition lasts."""
-        flow.has_timer = False
-        for envelope, message in list(flow.missing.values()):
-            # A segment that has not arrived, and is no longer on its way, was lost.
-            if message.fate != "pending" and self._transmit(flow, envelope).fate == "partitioned":
-                break
-        if flow.missing:
-            self._start_timer(flow)
+    def _remove(self, end: _End) -> None:
+        end.is_gone = True
+        del self._ends[end.address, end.peer_address]
+        end.unacknowledged.clear()
+        self._discard_early(end)
+
+    def _discard_early(self, end: _End) -> None:
+        while end.early:
+            end.early.popitem()[1].message.fate = "down"
+
+    def _abort(self, end: _End, error: int) -> None:
+        self._remove(end)
+        self._notify(Segment(Kind.ABORT, end.peer_address, end.address, bytes([error])), is_urgent=True)
+
+    def _is_listed(self, end: _End) -> bool:
+        return self._ends.get((end.address, end.peer_address)) is end
+
+    def receive(self, packet: Packet) -> None:
+        """Take a packet from the network."""
+        kind = get_segment(packet).kind
+        if packet.message.receiver in self._without_power:
+            packet.message.fate = "down"
+        elif kind is Kind.DATAGRAM:
+            self._deliver(packet)
+        else:
+            receive = self._receive_reset if kind is Kind.RESET else self._receive_numbered
+            if not receive(packet, packet.envelope.body["origin"]):
+                packet.mark_received(self._events.now)  # only the trace shows it
+
+    def _receive_reset(self, packet: Packet, origin: _End) -> bool:
+        """Return whether the packet is passed on."""
+        end = origin.peer
+        if end is None or not self._is_listed(end):
+            return False
+        # A RESET that overtakes the ACCEPT is no refusal. The CONNECT is then sent again.
+        is_valid = origin.sent == 0 if end.is_connecting else end.peer is origin
+        if is_valid:
+            self._remove(end)
+            self._deliver(packet)
+        return is_valid
+
+    def _receive_numbered(self, packet: Packet, origin: _End) -> bool:
+        """Return whether the packet is passed on, now or when those before it have arrived."""
+        if origin.is_connecting and not origin.live_peer and not self._open_peer(origin):
+            return False
+        end, number = origin.peer, packet.envelope.body["number"]
+        assert end is not None
+        if end.is_gone and not origin.is_gone:
+            self._send_reset(end)
+        if end.is_gone or end.peer is not origin or end.has(number):
+            return False
+        end.last_heard, end.unanswered_probes = self._events.now, 0
+        end.early[number] = packet
+        while end.delivered in end.early:
+            packet = end.early.pop(end.delivered)
+            end.delivered += 1
+            end.is_connecting = False
+            end.has_received_close |= get_segment(packet).kind is Kind.CLOSE
+            self._deliver(packet)
+        self._acknowledge(origin)
+        self._acknowledge(end)
+        return True
+
+    def _open_peer(self, origin: _End) -> bool:
+        """Create the end that gets a CONNECT. Return False if the CONNECT is dropped."""
+        addresses = origin.peer_address, origin.address
+        if origin.is_gone:  # in TCP, the handshake would fail before the listener sees it
+            return False
+        if stale := self._ends.get(addresses):  # the sender has lost an earlier connection from this port
+            self._abort(stale, errno.ECONNRESET)
+            return False
+        self._discard_early(origin)
+        origin.peer = self._ends[addresses] = _End(origin.peer_name, origin.name, *addresses, origin)
+        return True
+
+    def _is_cut(self, sender: str, receiver: str) -> bool:
+        """Whether no acknowledgement or probe gets through."""
+        if is_client(sender) or is_client(receiver):
+            return False
+        return any(
+            fault.probability == 1
+            and not fault.only
+            and (fault.held is not None or fault.fault.kind in _LOSSES)
+            for fault in self._network.get_link(sender, receiver).faults
+        )
+
+    def _acknowledge(self, end: _End) -> None:
+        """Release the segments of `end` that its peer has delivered, if the peer can report that."""
+        peer, queue = end.live_peer, end.unacknowledged
+        delivered = peer.delivered if peer and not (end.is_connecting or peer.has_zero_window) else 0
+        if queue and queue[0].number < delivered and not self._is_cut(end.peer_name, end.name):
+            while queue and queue[0].number < delivered:
+                end.acknowledged_bytes += queue.popleft().size
+            end.last_progress = end.last_heard = self._events.now
+            self._report_acknowledged(end)
+        if end.has_sent_close and end.has_received_close and not queue and self._is_listed(end):
+            # It is not gone: like a socket in TIME_WAIT, it still acknowledges.
+            del self._ends[end.address, end.peer_address]
+            end.has_zero_window = False
+
+    def _report_acknowledged(self, end: _End) -> None:
+        if end.acknowledged_bytes - end.reported_bytes > (0 if end.is_full else _UNREPORTED_BYTES):
+            notice = Segment(Kind.ACK, end.peer_address, end.address, end.acknowledged_bytes.to_bytes(8))
+            self._notify(notice, is_urgent=end.is_full)
+            end.reported_bytes, end.is_full = end.acknowledged_bytes, False
+
+    def _start_timer(self, end: _End) -> None:
+        if not end.has_timer:
+            end.has_timer = True
+            self._events.schedule(self._events.now + RETRANSMISSION_TIME, self._retransmit, end)
+
+    def _retransmit(self, end: _End) -> None:
+        """Send the lost segments again, but only the first of them while the peer cannot be reached."""
+        end.has_timer = False
+        self._acknowledge(end)
+        if not end.unacknowledged:
+            return
+        now, peer = self._events.now, end.live_peer
+        if peer and peer.has_zero_window and not end.timers.user_timeout and self._can_answer(end):
+            end.last_progress = now
+        if now - max(end.last_progress, end.unacknowledged[0].first_sent) > self._compute_limit(end):
+            self._abort(end, errno.ETIMEDOUT)
+            return
+        for segment in end.unacknowledged:
+            if segment.message.fate != "pending" and not (peer and peer.has(segment.number)):
+                segment.message = self._transmit(segment.envelope)
+                if segment.message.fate == "partitioned" or not peer:
+                    break
+        self._start_timer(end)
+
+    def _compute_limit(self, end: _End) -> int:
+        """Return how long a segment may stay unacknowledged."""
+        timers = end.timers
+        user_limit = RETRANSMISSION_TIME + timers.user_timeout * MILLISECOND
+        if end.is_connecting:
+            intervals = (min(2**retry, _MAX_SYN_INTERVAL_SECONDS) for retry in range(timers.syn_retries + 1))
+            limit = sum(intervals) * SECOND
+            return min(limit, user_limit) if timers.user_timeout else limit
+        if timers.user_timeout:
+            return user_limit
+        return _ORPHAN_LIMIT if end.is_orphan else _RETRANSMISSION_LIMIT
+
+    def _can_answer(self, end: _End) -> bool:
+        """Whether a probe reaches the peer's host, and the answer comes back."""
+        is_cut = self._is_cut(end.name, end.peer_name) or self._is_cut(end.peer_name, end.name)
+        return not is_cut and end.peer_name not in self._without_power
+
+    def _schedule_probe(self, end: _End, time: int) -> None:
+        if end.next_probe != time:
+            end.next_probe = time
+            self._events.schedule(time, self._keep_alive, end, time)
+
+    def _keep_alive(self, end: _End, time: int) -> None:
+        """Probe a connection that has been idle for long enough, or give it up."""
+        timers, idle = end.timers, end.timers.keep_alive_idle * SECOND
+        if end.next_probe != time:
+            return
+        end.next_probe = None
+        if not idle or end.is_orphan or not self._is_listed(end):
+            return
+        if end.unacknowledged or time < end.last_heard + idle:
+            self._schedule_probe(end, (time if end.unacknowledged else end.last_heard) + idle)
+            return
+        if timers.user_timeout:
+            is_over = end.unanswered_probes > 0 and time - end.last_heard >= timers.user_timeout * MILLISECOND
+        else:
+            is_over = end.unanswered_probes >= timers.keep_alive_count
+        if is_over:
+            self._abort(end, errno.ETIMEDOUT)
+            self._send_reset(end)
+        elif end.live_peer and self._can_answer(end):
+            end.last_heard, end.unanswered_probes = time, 0
+            self._schedule_probe(end, time + idle)
+        else:
+            if end.peer and self._can_answer(end):
+                self._send_reset(end.peer)
+            end.unanswered_probes += 1
+            self._schedule_probe(end, time + timers.keep_alive_interval * SECOND)
+
+    def lose_power(self, node: str) -> None:
+        self._without_power.add(node)
+        for end in [end for end in self._ends.values() if end.name == node]:
+            self._remove(end)
+
+    def restore_power(self, node: str) -> None:
+        """The clients probe their connections all the time, so the node resets them at once."""
+        self._without_power.discard(node)
+        for end in self._ends.values():
+            if end.is_half_open and end.peer and end.peer_name == node and is_client(end.name):
+                self._send_reset(end.peer)
+
+    def hasten_keep_alive(self) -> bool:
+        """Send now the probes that would find half-open connections later. Return whether there are any."""
+        ends = [end for end in self._ends.values() if end.is_half_open and end.timers.keep_alive_idle]
+        for end in ends:
+            assert end.peer is not None
+            self._send_reset(end.peer)
+        return bool(ends)
+
+    def find_half_open(self) -> tuple[str, str] | None:
+        """Return a node and its peer, if they have a half-open connection that no timer of TCP will end."""
+        for end in self._ends.values():
+            if end.is_half_open and not (
+                end.unacknowledged or end.timers.keep_alive_idle or is_client(end.name)
+            ):
+                return end.name, end.peer_name
+        return None

@@ -29,12 +29,13 @@ from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine, User
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.network import Packet
+from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
 from dscheck.simulation.servers.files import Entries, list_changes
-from dscheck.simulation.servers.nodes import ServerNode
-from dscheck.simulation.servers.segments import Address, Segment, pack_host
+from dscheck.simulation.servers.nodes import ServerNode, TcpNode
+from dscheck.simulation.servers.segments import Address, Kind, Segment, get_segment, pack_host
 from dscheck.simulation.servers.sockets import ClientHost
 from dscheck.simulation.servers.tasks import Tasks
-from dscheck.simulation.servers.transport import Transport, get_segment
+from dscheck.simulation.servers.transport import Transport
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.world import World
 
@@ -51,7 +52,11 @@ class ServerWorld(World):
         """The same as `nodes`, with the more precise type."""
         self._copied_files: dict[str, Entries] = {}
         """The system's files as each node got them."""
-        self._transport = Transport(self.network, events, self._deliver_in_order)
+        self.transport = (
+            Transport(self.network, events, self._deliver_in_order, self._notify)
+            if settings.rules.has_tcp_states
+            else EarlyTransport(self.network, events, self._deliver_in_order)
+        )
         self.tasks = tasks
         self.sessions = ExitStack()
         """Closes the clients' sessions. Only a task may use a socket, so the system's task exits it."""
@@ -71,7 +76,12 @@ class ServerWorld(World):
         if is_new := name not in self.servers:
             machine = self._host.create_machine_for(program, ServerMachine)
             self._machines.enter_context(closing(machine)).join_network(pack_host(host))
-            self.servers[name] = ServerNode(name, machine, self.surroundings, self._send, self._find_name)
+            parts = name, machine, self.surroundings, self._send, self._find_name
+            self.servers[name] = (
+                TcpNode(self.transport, *parts)
+                if isinstance(self.transport, Transport)
+                else EarlyNode(*parts)
+            )
             self.nodes.clear()  # keep them in the order of their names, whichever started first
             for other in self.settings.node_names:
                 if other in self.servers:
@@ -117,11 +127,18 @@ class ServerWorld(World):
         return self._names.get(address.host) or self.client_host.get_owner(address)
 
     def _send(self, segment: Segment) -> None:
-        self._transport.send(self._find_name(segment.source), self._find_name(segment.destination), segment)
+        self.transport.send(self._find_name(segment.source), self._find_name(segment.destination), segment)
 
     def _deliver(self, packet: Packet) -> None:
         """Take a packet from the network. The transport calls `_deliver_in_order` when it is its turn."""
-        self._transport.receive(packet)
+        self.transport.receive(packet)
+
+    def _notify(self, segment: Segment, *, is_urgent: bool) -> None:
+        node = self.nodes.get(self._find_name(segment.destination))
+        if isinstance(node, TcpNode):
+            node.add_input(segment, is_urgent=is_urgent)
+        elif segment.kind is Kind.ABORT:
+            self.client_host.receive(Segment(Kind.RESET, segment.source, segment.destination))
 
     def _deliver_in_order(self, packet: Packet) -> None:
         if node := self.nodes.get(packet.message.receiver):

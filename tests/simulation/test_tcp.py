@@ -1,0 +1,34 @@
+"""Two programs see the same of their connection in the simulation as between two hosts with Linux."""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+
+from recording.available import NEEDS_NETWORK
+from simulation.two_hosts import Line, read_scenarios, run_for_real, run_simulated
+
+SCENARIOS = read_scenarios()
+
+
+@cache
+def simulate_all(seed: int) -> dict[str, list[Line]]:
+    return run_simulated(SCENARIOS, seed)
+
+
+@pytest.mark.server
+@NEEDS_NETWORK
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_linux_has_the_recorded_results(name: str) -> None:
+    assert run_for_real(SCENARIOS[name]) == SCENARIOS[name]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("needs_supervisor")
+@pytest.mark.parametrize("name", SCENARIOS)
+@pytest.mark.parametrize(
+    "seed", [0, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in (1, 2, 3))]
+)
+def test_simulation_has_the_recorded_results(seed: int, name: str) -> None:
+    assert simulate_all(seed)[name] == SCENARIOS[name]
