@@ -33,6 +33,7 @@ from dscheck.recording.systems.system import NoEffect, NotLeader, System
 from dscheck.recording.workloads.workload import Client, Workload
 from dscheck.simulation.clients import FIRST_FINAL_STEP, QueuedStep, StepQueue, generate_unique_values
 from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.workloads import locate_errors
 
@@ -92,10 +93,12 @@ class ServerLoad(SessionLoad):
         workload: Workload,
         header: Mapping[str, Any],
         numbers: Iterator[int],
+        half_open: HalfOpenConnections,
     ) -> None:
         names, events = world.settings.node_names, world.events
         super().__init__(system, workload, _DescribingRecorder(header, lambda: events.now), names)
         self._world, self._events, self._numbers = world, events, numbers
+        self._half_open = half_open
         workload._plan_rules = world.settings.rules
         # `unstarted` has the numbers of the steps that are still queued, or were dropped for waiting too
         # long.
@@ -118,6 +121,7 @@ class ServerLoad(SessionLoad):
     def begin_recovery(self) -> None:
         """Begin the recovery phase, once all TCP segments that a fault has delayed have arrived."""
         self._events.advance(max(0, self._world.network.last_late_arrival - self._events.now))
+        self._half_open.resolve(self._world)
         super().begin_recovery()
 
     def probe(self, node: str) -> None:

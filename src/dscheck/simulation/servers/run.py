@@ -41,6 +41,7 @@ from dscheck.simulation.run import Execution, number_further_calls
 from dscheck.simulation.search.starting import StartError, quote_lines
 from dscheck.simulation.search.trial import RunCutOff
 from dscheck.simulation.servers.faults import SystemNodes
+from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.runtime import SimulatedRuntime
@@ -75,6 +76,7 @@ def execute_on_servers(
     workload: Workload,
     settings: Settings,
     plan: Plan,
+    half_open: HalfOpenConnections,
     deadline: float | None = None,
 ) -> Run:
     """Execute a plan, without checking its history. `deadline` is a value of `time.monotonic()`.
@@ -86,7 +88,7 @@ def execute_on_servers(
     runtime = SimulatedRuntime(target, host, settings, plan.random_seed, events)
     with closing(runtime.world) as world:
         started = _set_up(runtime, target, workload)
-        execution = _ServerExecution(runtime, plan, started, workload, promotes=target.promotes)
+        execution = _ServerExecution(runtime, plan, started, workload, half_open, promotes=target.promotes)
         execution.run()
         runtime.refusals.raise_first()
         files = {name: node.machine.read_files() for name, node in world.nodes.items()}
@@ -158,13 +160,21 @@ class _ServerExecution(Execution):
     """An `Execution` whose clients (`load`) and nodes use the system's own code."""
 
     def __init__(
-        self, runtime: SimulatedRuntime, plan: Plan, started: _Started, workload: Workload, *, promotes: bool
+        self,
+        runtime: SimulatedRuntime,
+        plan: Plan,
+        started: _Started,
+        workload: Workload,
+        half_open: HalfOpenConnections,
+        *,
+        promotes: bool,
     ) -> None:
         world, system, settings = runtime.world, started.system, runtime.world.settings
         header = build_header(system, workload, has_faults=bool(settings.faults))
         world.clients = load = ServerLoad(
-            world, system, workload, header, number_further_calls(settings, plan)
+            world, system, workload, header, number_further_calls(settings, plan), half_open
         )
+        self._half_open = half_open
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
             has_final_read=has_final_read(workload),
@@ -178,7 +188,8 @@ class _ServerExecution(Execution):
     def _build_account(self) -> Account:
         """Return what the run covered and assumed, for its report."""
         has_peers = len(self._world.nodes) > 1
-        return super()._build_account() + Account(assumptions=(_SEPARATE_DISKS,) if has_peers else ())
+        disks = Account(assumptions=(_SEPARATE_DISKS,) if has_peers else ())
+        return super()._build_account() + disks + self._half_open.account
 
     def _run_phases(self) -> None:
         try:

@@ -34,8 +34,9 @@ from dscheck.simulation.machines.machine import Host
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.recorded_check import check_run, validate_level_names
-from dscheck.simulation.search.trial import Setup
+from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.clocks import substitute_clocks
+from dscheck.simulation.servers.half_open import HalfOpenConnections, may_be_late
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.run import execute_on_servers
 from dscheck.simulation.servers.system import SYSTEM_SHAPE, SimulatedSystem
@@ -187,7 +188,16 @@ class ServerSetup(Setup):
         assert isinstance(host, ServerHost)
         # If the user's files import `time`, they get the simulated clock instead.
         with substitute_clocks([self.system.system_class, self.workload.workload_class]):
-            return execute_on_servers(host, self.system, self.workload(), self.settings, plan, deadline)
+            half_open = HalfOpenConnections(waits=False)
+            run = execute_on_servers(
+                host, self.system, self.workload(), self.settings, plan, half_open, deadline
+            )
+            if half_open.have_remained and not run.failure and may_be_late(self.check(run, CHECK_SECONDS)):
+                half_open = HalfOpenConnections(waits=True)
+                run = execute_on_servers(
+                    host, self.system, self.workload(), self.settings, plan, half_open, deadline
+                )
+        return run
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         """Check a run as `record --verify` does, within `seconds`.

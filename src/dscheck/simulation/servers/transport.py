@@ -86,6 +86,7 @@ class _End:
     is_orphan: bool = False
     """Whether the program has closed its socket."""
     is_gone: bool = False
+    last_reset: Message | None = None
 
     sent: int = 0
     """The number of its segments so far, which is also the number of the next."""
@@ -116,8 +117,10 @@ class _End:
 
     @property
     def is_half_open(self) -> bool:
-        """Whether its program may still wait for a peer that is gone."""
-        return not (self.live_peer or self.is_connecting or self.is_orphan or self.has_received_close)
+        """Whether its program may still wait for a peer that is gone, and no RESET is on its way."""
+        if self.peer is None or self.is_connecting or self.is_orphan or self.has_received_close:
+            return False
+        return self.peer.is_gone and not (self.peer.last_reset and self.peer.last_reset.fate == "pending")
 
     def has(self, number: int) -> bool:
         return number < self.delivered or number in self.early
@@ -193,7 +196,8 @@ class Transport:
 
     def _send_reset(self, end: _End) -> None:
         segment = Segment(Kind.RESET, end.address, end.peer_address)
-        self._transmit(build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end))
+        envelope = build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end)
+        end.last_reset = self._transmit(envelope)
 
     def _remove(self, end: _End) -> None:
         end.is_gone = True

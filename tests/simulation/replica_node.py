@@ -1,0 +1,68 @@
+"""A set for `test_half_open.py`. The first node stores it, and streams it to the second, which sends nothing.
+
+The first argument is how the second node notices a dead connection: "keep-alive", "timeout" or "never".
+"""
+
+import json
+import os
+import socket
+import sys
+import threading
+import time
+from contextlib import suppress
+
+mode, own, first = sys.argv[1:]
+STREAM = (first.split(":")[0], 7)
+elements, replicas, lock = set(), [], threading.Lock()
+
+
+def push():
+    for replica in replicas:
+        with suppress(OSError):
+            replica.sendall(json.dumps(list(elements)).encode() + b"\n")
+
+
+def lead(listener):
+    while True:
+        replica = listener.accept()[0]
+        with lock:
+            replicas.append(replica)
+            push()
+
+
+def follow():
+    while True:
+        with (
+            suppress(OSError),
+            socket.create_connection(STREAM, 600 if mode == "timeout" else None) as primary,
+        ):
+            primary.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, mode == "keep-alive")
+            for line in primary.makefile():
+                elements.update(json.loads(line))
+        time.sleep(0.05)
+
+
+def serve(connection):
+    for line in connection.makefile():
+        name, *arguments = json.loads(line)
+        reply = {"ok": list(elements) if name == "elements" else True}
+        if name == "add" and own != first:
+            reply = {"no": "a replica takes no writes"}
+        elif name == "add":
+            with lock:
+                os.mkdir(f"elements/{arguments[0]}")
+                os.sync()
+                elements.update(arguments)
+                push()
+        connection.sendall(json.dumps(reply).encode() + b"\n")
+
+
+if own == first:
+    os.makedirs("elements", exist_ok=True)
+    elements.update(map(int, os.listdir("elements")))
+    threading.Thread(target=lead, args=[socket.create_server(STREAM)]).start()
+else:
+    threading.Thread(target=follow).start()
+server = socket.create_server((own.split(":")[0], int(own.split(":")[1])))
+while True:
+    threading.Thread(target=serve, args=[server.accept()[0]]).start()

@@ -1,0 +1,46 @@
+"""A replica whose primary has lost power fails to converge only if nothing ever ends its connection."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from dscheck import Simulation, Verdict, simulate_system
+from dscheck.recording.systems.lines import JsonLinesSystem
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("needs_supervisor")]
+
+
+def simulate(mode: str, fault: str = "power:leader") -> Simulation:
+    class Replicated(JsonLinesSystem):
+        name = "replicated"
+        has_leader = False
+        default_workload = "set"
+
+        def command(self, node: int) -> list[object]:
+            script = Path(__file__).with_name("replica_node.py")
+            return [sys.executable, "-IS", script, mode, self.clients[node], self.clients[0]]
+
+    options = {"nodes": 2, "runs": 1, "seconds": 1.5, "rate": 20, "shrink": 0}
+    return simulate_system(Replicated, faults=[fault], consistency="convergent", **options)
+
+
+def test_replica_without_any_timer_does_not_converge() -> None:
+    result = simulate("never")
+    assert result.verdict is Verdict.VIOLATED
+    assert "no timeout of n1 ends its half-open connection to n0" in " ".join(result.account.assumptions)
+
+
+@pytest.mark.exhaustive
+def test_same_replica_converges_after_a_kill() -> None:
+    assert simulate("never", "kill:leader").verdict is Verdict.HOLDS
+
+
+@pytest.mark.sampled(ci=2)
+@pytest.mark.parametrize("mode", ["timeout", "keep-alive"])
+def test_replica_whose_timer_outlasts_the_run_converges(mode: str) -> None:
+    result = simulate(mode)
+    assert result.verdict is Verdict.HOLDS
+    assert ("probes were sent early" in " ".join(result.account.assumptions)) == (mode == "keep-alive")
