@@ -108,6 +108,8 @@ pub struct Clock {
     uptime: Time,
     /// How far a fault has moved the wall clock.
     wall_offset: Time,
+    /// The time in which all threads have waited. The CPU clocks leave it out.
+    idle_time: Time,
 }
 
 impl Clock {
@@ -121,7 +123,7 @@ impl Clock {
             let (size, access) = (size_of::<Page>(), libc::PROT_READ | libc::PROT_WRITE);
             let page = libc::mmap(std::ptr::null_mut(), size, access, libc::MAP_SHARED, file.as_raw_fd(), 0);
             check("mmap", page as i64)?;
-            Ok(Clock { page: &*page.cast(), file, uptime: 0, wall_offset: 0 })
+            Ok(Clock { page: &*page.cast(), file, uptime: 0, wall_offset: 0, idle_time: 0 })
         }
     }
 
@@ -146,6 +148,15 @@ impl Clock {
 
     pub fn set_wall_offset(&mut self, offset: Time) {
         self.wall_offset = offset;
+        self.share_origins();
+    }
+
+    pub fn add_idle_time(&mut self, duration: Time) {
+        self.idle_time += duration;
+        self.share_origins();
+    }
+
+    fn share_origins(&self) {
         for (id, origin) in self.page.origins.iter().enumerate() {
             origin.store(self.origin(id as i32), Relaxed);
         }
@@ -155,7 +166,7 @@ impl Clock {
     fn origin(&self, id: i32) -> Time {
         match id {
             libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => EPOCH + self.wall_offset,
-            ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => 0,
+            ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => -self.idle_time,
             _ => self.uptime,
         }
     }

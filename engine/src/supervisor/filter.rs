@@ -55,12 +55,9 @@ const STATUS_CALLS: &[Sysno] = &[
 pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     if has_network && rules.has_linux_calls {
-        allowed.retain(|call| *call != listen);
+        allowed.retain(|call| ![listen, shutdown].contains(call));
     }
     allowed.retain(|call| !(rules.hides_host && STATUS_CALLS.contains(call)));
-    if has_network && rules.has_tcp_states {
-        allowed.retain(|call| *call != shutdown);
-    }
     let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
     let load = |offset: usize| statement(BPF_LD | BPF_W | BPF_ABS, offset as u32);
     let skip_if_equal = |value: u32, count: usize| sock_filter {

@@ -106,6 +106,8 @@ pub struct Supervisor {
     /// events in either order. `processes` does not wait again for a thread that is listed here.
     early_threads: Vec<Tracee>,
     timers: Vec<Timer>,
+    /// Whether a program has created a named pipe. Until then, no `open` needs to look for one.
+    has_named_pipe: bool,
     schedule: Schedule,
     /// The source of the random bytes that the program reads.
     entropy: Random,
@@ -148,6 +150,7 @@ impl Supervisor {
             threads: Threads::default(),
             early_threads: Vec::new(),
             timers: Vec::new(),
+            has_named_pipe: false,
             schedule: Schedule::new(0),
             entropy: Random::new(0, 0),
             roots: Vec::new(),

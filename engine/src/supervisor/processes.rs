@@ -73,7 +73,11 @@ impl Supervisor {
         let child = parent.new_child();
         let parent = &self.threads[parent];
         let is_thread = child.belongs_to(parent.process);
-        self.threads.push(if is_thread { parent.sibling(child) } else { Thread::first_of_process(child)? });
+        let mut thread = if is_thread { parent.sibling(child) } else { Thread::first_of_process(child)? };
+        if self.rules.has_linux_calls {
+            thread.signalfd_mask = parent.signalfd_mask;
+        }
+        self.threads.push(thread);
         // A new thread begins with a stop. `wait_for_stop` may have seen it while it waited for the parent.
         if !std::mem::take(&mut self.early_threads).contains(&child) {
             self.wait_for_stop(child)?;
@@ -124,6 +128,9 @@ impl Supervisor {
         }
         self.timers.retain(|timer| timer.process != id);
         self.release_vfork_parent(id);
+        if self.rules.has_linux_calls {
+            self.wake_changed_futexes(); // the kernel has marked the robust mutexes that the process held
+        }
         self.expect_signal(None); // any thread may have a SIGCHLD pending
         // `Retry` marks a blocked call that waits for the end of some process, and is then executed again.
         for thread in self.threads.iter_mut() {

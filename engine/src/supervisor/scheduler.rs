@@ -108,7 +108,7 @@ impl Supervisor {
                 return Ok((next_time != NEVER).then_some(next_time));
             }
             if ready.is_empty() {
-                self.clock.advance_to(next_time);
+                self.pass_time(next_time);
             } else {
                 let chosen = self.schedule.random.pick(&ready);
                 self.run_thread(chosen)?;

@@ -91,6 +91,17 @@ pub enum Event {
     },
     /// Any of these files has one of its events for `poll`.
     Descriptors(Vec<(File, i16)>),
+    /// A pipe or socket has one of these events, for a call that has transferred `done` bytes so far.
+    Transfer {
+        file: File,
+        events: i16,
+        done: usize,
+    },
+    /// The named pipe with this device and inode is opened for writing. The call then returns `descriptor`.
+    Writer {
+        pipe: (u64, u64),
+        descriptor: i64,
+    },
     /// A pipe has space for more of a write that is too large to be atomic.
     Space {
         file: File,
@@ -124,6 +135,7 @@ impl Wait {
             Event::Descriptors(files) => {
                 entries.extend(files.iter().map(|(file, events)| os::poll_entry(file, *events)));
             }
+            Event::Transfer { file, events, .. } => entries.push(os::poll_entry(file, *events)),
             Event::Space { file, .. } => entries.push(os::poll_entry(file, libc::POLLOUT)),
             Event::Peer(transfer) => entries.push(os::poll_entry(&transfer.socket, libc::POLLOUT)),
             _ => {}
@@ -161,6 +173,8 @@ pub struct Thread {
     /// The signals for which it has a `signalfd`. Such a file shows the signals of the thread that polls it,
     /// so the supervisor cannot poll it in this thread's place.
     pub signalfd_mask: u64,
+    /// Whether one of those may be pending.
+    pub may_have_unread_signal: bool,
     /// The number of times that it has polled since it last waited. This and the next two counts detect busy
     /// waiting. As they grow, the thread is stalled, so that simulated time passes and others can run.
     pub poll_count: i64,
@@ -192,6 +206,7 @@ impl Thread {
             next_signal: 0,
             may_have_signal: false,
             signalfd_mask: 0,
+            may_have_unread_signal: true,
             poll_count: 0,
             call_count: 0,
             spin_count: 0,

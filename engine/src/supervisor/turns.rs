@@ -94,7 +94,7 @@ impl Supervisor {
 
     /// Passes the input to the program, and runs it. Returns the time at which it has work again.
     fn run_turn(&mut self, request: &Request) -> io::Result<Option<Time>> {
-        self.clock.advance_to(request.now);
+        self.pass_time(request.now);
         self.clock.set_wall_offset(request.clock_offset);
         // A real server has a simulated network, and its input is TCP and UDP segments. The segments that the
         // network sends in response become output of this turn. Any other program gets the input on stdin.

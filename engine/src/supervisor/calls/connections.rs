@@ -5,13 +5,13 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
 
 use libc::POLLOUT;
 use syscalls::Sysno;
 
 use super::Action;
-use super::descriptors::read_buffers;
+use super::descriptors::{read_buffers, read_flags};
+use super::transfers::{count_queued, may_block};
 use crate::supervisor::clock::{NEVER, Time};
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::thread::{Call, Event};
@@ -27,25 +27,6 @@ pub struct Transfer {
 
 fn read_remote_peer(socket: &File) -> Option<Name> {
     names::read_peer(socket).filter(|peer| peer.is_remote())
-}
-
-fn has_data(socket: &File) -> bool {
-    let mut count = 0i32;
-    // SAFETY: the request writes one integer.
-    unsafe { libc::ioctl(socket.as_raw_fd(), libc::FIONREAD, &mut count) };
-    count > 0
-}
-
-fn read_flags(call: &Call) -> i32 {
-    match call.number {
-        Sysno::sendto => call.arguments[3] as i32,
-        Sysno::sendmsg => call.arguments[2] as i32,
-        _ => 0,
-    }
-}
-
-fn may_block(call: &Call, socket: &File) -> bool {
-    os::is_blocking(socket) && read_flags(call) & libc::MSG_DONTWAIT == 0
 }
 
 impl Supervisor {
@@ -172,7 +153,7 @@ impl Supervisor {
     /// Ends a call for a pending signal, so that the kernel restarts it if the handler has `SA_RESTART`.
     ///
     /// A wait for a futex ends in that way. So the thread makes one, and then gets its own call back.
-    fn interrupt_restartably(&mut self, call: &Call) -> io::Result<Action> {
+    pub(super) fn interrupt_restartably(&mut self, call: &Call) -> io::Result<Action> {
         let mut wait = call.with_number(Sysno::futex);
         wait.arguments = [call.scratch_address(), libc::FUTEX_WAIT as u64, 0, 0, 0, 0];
         call.thread.write(call.scratch_address(), &[0; 4]);
@@ -230,7 +211,7 @@ impl Supervisor {
             }
             _ => {
                 let failure = *network.failures.get(&peer)?;
-                if !os::is_ready(&file, 0) || has_data(&file) {
+                if !os::is_ready(&file, 0) || count_queued(&file, libc::FIONREAD) > 0 {
                     return None;
                 }
                 match if failure.follows_close { 0 } else { self.take_error(&file) } {

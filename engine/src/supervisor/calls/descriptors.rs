@@ -7,7 +7,7 @@
 //! No thread may block in the kernel, where the supervisor could not see that it waits. So for a `read` of an
 //! empty pipe, the supervisor keeps the thread stopped, and polls its own duplicate of the descriptor. Once
 //! that is readable, it lets the kernel execute the call. If a timeout expires first, in virtual time,
-//! `time_out` writes the result itself.
+//! `time_out` writes the result itself. `transfers.rs` has the reads and writes that may wait more than once.
 //!
 //! A call with an invalid descriptor goes to the kernel, which reports the error.
 //!
@@ -24,7 +24,8 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use libc::{POLLIN, POLLOUT, POLLPRI};
 use syscalls::Sysno;
 
-use super::time::{TIMESPEC, TIMEVAL, read_time};
+use super::time::{TIMESPEC, TIMEVAL, read_time, split_time};
+use super::transfers::may_block;
 use super::udp::is_internet_socket;
 use super::{Action, MAX_TRANSFER};
 use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
@@ -40,17 +41,23 @@ const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
 
 impl Supervisor {
     /// Handles `read`, `recvfrom`, `accept` and the like. The random devices return seeded bytes.
-    pub(super) fn read(&mut self, call: &Call) -> Action {
-        let Some((file, metadata)) = self.inspect(call, 0) else { return Action::Execute };
+    pub(super) fn read(&mut self, call: &Call) -> io::Result<Action> {
+        let Some((file, metadata)) = self.inspect(call, 0) else { return Ok(Action::Execute) };
         if metadata.file_type().is_char_device() && RANDOM_DEVICES.contains(&metadata.rdev()) {
             let buffers = list_buffers(call).into_iter();
             let sizes = buffers.map(|(address, size)| self.write_entropy(call.thread, address, size));
-            return Action::Return(sizes.sum());
+            return Ok(Action::Return(sizes.sum()));
         }
         if self.rules.hides_host && metadata.is_file() {
             self.prepare_read(call.thread, &file, &metadata);
         }
-        self.wait_until_ready(call, file, POLLIN)
+        if !self.rules.has_linux_calls {
+            return Ok(self.wait_until_ready(call, file, POLLIN));
+        }
+        if metadata.is_file() || self.has_signal_to_read(call, &file) {
+            return Ok(Action::Execute);
+        }
+        self.read_in_parts(call, file)
     }
 
     /// Handles `write`, `sendto` and the like, by the kind of file that they write to.
@@ -62,8 +69,7 @@ impl Supervisor {
         if self.streams.is_captured(&metadata) && !is_send {
             let data = read_buffers(call);
             let size = data.len() as i64;
-            self.streams.capture(&metadata, self.clock.now(), data);
-            self.has_data_at_risk |= self.streams.is_output(&metadata) && self.disk.has_unsynced_change();
+            self.capture(&metadata, data);
             return Ok(Action::Return(size));
         }
         if self.network.is_some() && self.rules.has_linux_calls && is_internet_socket(&file) {
@@ -77,6 +83,9 @@ impl Supervisor {
         if metadata.is_file() {
             return self.modify_file(call);
         }
+        if self.rules.has_linux_calls {
+            return self.write_in_parts(call, file);
+        }
         // A large write could block although the pipe has some space, so the supervisor makes it in parts.
         if metadata.file_type().is_fifo() && os::is_blocking(&file) && !is_send {
             let data = read_buffers(call);
@@ -87,9 +96,13 @@ impl Supervisor {
         Ok(self.wait_until_ready(call, file, POLLOUT))
     }
 
-    /// Handles calls that copy between two descriptors within the kernel. Only `sendfile` between regular
-    /// files, which cannot block, is executed. The others fail with `EINVAL`, on which programs fall back to
-    /// `read` and `write`.
+    /// Records a write to standard output or standard error.
+    pub(super) fn capture(&mut self, stream: &Metadata, data: Vec<u8>) {
+        self.streams.capture(stream, self.clock.now(), data);
+        self.has_data_at_risk |= self.streams.is_output(stream) && self.disk.has_unsynced_change();
+    }
+
+    /// Handles `sendfile` and its relatives under the rules before `has_linux_calls`.
     pub(super) fn transfer(&mut self, call: &Call) -> Action {
         let is_regular = |index| self.inspect(call, index).is_some_and(|(_, metadata)| metadata.is_file());
         if call.number == Sysno::sendfile && is_regular(0) && is_regular(1) {
@@ -106,6 +119,9 @@ impl Supervisor {
         // not be ready, although the thread's own descriptor is.
         if self.has_signal_for_signalfd(call) {
             self.count_poll(call.thread);
+            return Action::Execute;
+        }
+        if self.rules.has_linux_calls && has_invalid_count(call) {
             return Action::Execute;
         }
         let mut files = Vec::new();
@@ -137,6 +153,9 @@ impl Supervisor {
             Action::Execute
         } else if !self.is_isolated {
             self.allow_unsimulated(call.number.name());
+            if self.rules.has_linux_calls {
+                return self.deny("internet sockets, since the node has no namespaces", libc::EAFNOSUPPORT);
+            }
             Action::Fail(libc::EAFNOSUPPORT)
         } else if call.number == Sysno::socket {
             Action::Execute
@@ -166,16 +185,20 @@ impl Supervisor {
         Some((file, metadata))
     }
 
-    /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits.
+    /// Executes a `select` that has waited. It returns the time that is left, which must be virtual.
+    pub(super) fn finish_select(&mut self, call: &Call, deadline: Time) -> io::Result<Action> {
+        self.execute(call)?;
+        let unit = if call.number == Sysno::select { TIMEVAL } else { TIMESPEC };
+        call.thread.write_words(call.arguments[4], &split_time((deadline - self.clock.now()).max(0), unit));
+        Ok(Action::Done)
+    }
+
+    /// Executes a call if the file is ready or the call does not block. Otherwise the thread waits. This is for
+    /// the rules before `has_linux_calls`, like `continue_write`.
     fn wait_until_ready(&mut self, call: &Call, file: File, events: i16) -> Action {
-        let flags = match call.number {
-            Sysno::recvfrom | Sysno::sendto => call.arguments[3] as i32,
-            Sysno::recvmsg | Sysno::sendmsg => call.arguments[2] as i32,
-            _ => 0,
-        };
         if os::is_ready(&file, events) {
             Action::Execute
-        } else if os::is_blocking(&file) && flags & libc::MSG_DONTWAIT == 0 {
+        } else if may_block(call, &file) {
             let option = if events == POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
             let timeout = os::read_socket_timeout(&file, option).unwrap_or(NEVER);
             Action::Wait(Event::Descriptors(vec![(file, events)]), self.clock.after(timeout))
@@ -218,13 +241,22 @@ pub(super) fn time_out(call: &Call) -> Action {
     Action::Return(0)
 }
 
+/// Returns the flags of `recvfrom`, `sendto` or one of their variants, and 0 for any other call.
+pub(super) fn read_flags(call: &Call) -> i32 {
+    match call.number {
+        Sysno::recvfrom | Sysno::sendto | Sysno::recvmmsg | Sysno::sendmmsg => call.arguments[3] as i32,
+        Sysno::recvmsg | Sysno::sendmsg => call.arguments[2] as i32,
+        _ => 0,
+    }
+}
+
 /// Returns the address and the size of each buffer of `read`, `write` or one of their variants.
-fn list_buffers(call: &Call) -> Vec<(u64, u64)> {
+pub(super) fn list_buffers(call: &Call) -> Vec<(u64, u64)> {
     let [_, mut address, mut count, ..] = call.arguments;
-    if matches!(call.number, Sysno::read | Sysno::write | Sysno::sendto) {
+    if matches!(call.number, Sysno::read | Sysno::write | Sysno::sendto | Sysno::recvfrom) {
         return vec![(address, count)];
     }
-    if call.number == Sysno::sendmsg {
+    if matches!(call.number, Sysno::sendmsg | Sysno::recvmsg) {
         let header = call.thread.read_words(address + std::mem::offset_of!(libc::msghdr, msg_iov) as u64);
         [address, count] = header.unwrap_or([0, 0]).map(|word| word as u64);
     }
@@ -246,13 +278,22 @@ fn read_pollfds(call: &Call) -> Vec<u8> {
     call.thread.read(call.arguments[0], MAX_TRANSFER.min(call.arguments[1] as u32 as usize * POLLFD_SIZE))
 }
 
+/// Returns whether the kernel rejects the number of descriptors or events in a call of the `poll` family.
+fn has_invalid_count(call: &Call) -> bool {
+    match call.number {
+        Sysno::select | Sysno::pselect6 => (call.arguments[0] as i32) < 0,
+        Sysno::poll | Sysno::ppoll => false,
+        _ => call.arguments[2] as i32 <= 0,
+    }
+}
+
 /// Returns `nfds`, the number of bits in each set of a `select`.
 fn count_selected(call: &Call) -> usize {
     MAX_TRANSFER.min((call.arguments[0] as i32).max(0) as usize)
 }
 
 /// Returns the descriptors that a call of the `poll` family waits for, each with its events.
-fn list_polled(call: &Call) -> Vec<(u64, i16)> {
+pub(super) fn list_polled(call: &Call) -> Vec<(u64, i16)> {
     let mut polled = Vec::new();
     match call.number {
         Sysno::poll | Sysno::ppoll => {

@@ -16,6 +16,8 @@ use super::time::{TIMESPEC, read_time};
 use crate::supervisor::Supervisor;
 use crate::supervisor::thread::{Call, Event, State, Thread, Wait};
 
+const PAGE_SIZE: u64 = 4096;
+
 impl Supervisor {
     pub(super) fn futex(&mut self, call: &Call) -> io::Result<Action> {
         let [address, flags, count, _, second_address, bits] = call.arguments;
@@ -41,6 +43,9 @@ impl Supervisor {
         // address. They cannot be found by address, so they are woken if their word has changed.
         if flags as i32 & libc::FUTEX_PRIVATE_FLAG == 0 {
             self.wake_changed_futexes();
+            if self.rules.has_linux_calls {
+                self.wake_other_processes(call, address);
+            }
         }
         Ok(Action::Return(woken))
     }
@@ -81,6 +86,20 @@ impl Supervisor {
         waiters.truncate(limit as usize);
         waiters.iter_mut().for_each(|(_, thread)| wake(thread));
         waiters.len() as i64
+    }
+
+    /// Wakes the threads of other processes that may wait for this shared word, although it has not changed.
+    /// Its offset within a page is the same in each mapping.
+    fn wake_other_processes(&mut self, call: &Call, word: u64) {
+        let process = self.threads[call.thread].process;
+        for thread in self.threads.iter_mut().filter(|thread| thread.process != process) {
+            if let Some(&Wait { event: Event::Futex { address, .. }, call: waiter, .. }) = thread.wait() {
+                let is_shared = waiter.arguments[1] as i32 & libc::FUTEX_PRIVATE_FLAG == 0;
+                if is_shared && address % PAGE_SIZE == word % PAGE_SIZE {
+                    wake(thread);
+                }
+            }
+        }
     }
 
     /// Wakes each thread whose word no longer has the value with which it began to wait.

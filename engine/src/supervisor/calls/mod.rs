@@ -20,11 +20,14 @@
 //! A blocking call takes three steps. `apply` stores a `Wait` in the thread, and other threads run. When the
 //! scheduler next chooses the thread, it calls `end_wait`. That completes the call, or stores the wait again.
 
+mod batches;
 pub mod connections;
+mod copies;
 mod descriptors;
 pub mod disk_errors;
 mod early_connections;
 mod early_sockets;
+mod fifos;
 mod file_names;
 mod file_status;
 mod file_syncs;
@@ -32,6 +35,7 @@ mod file_writes;
 mod files;
 mod futex;
 pub mod host;
+mod local_tcp;
 mod log;
 mod proc_files;
 mod proc_text;
@@ -41,6 +45,7 @@ mod sockets;
 mod tcp;
 mod time;
 pub mod timers;
+mod transfers;
 mod udp;
 
 use std::io;
@@ -94,6 +99,11 @@ impl Supervisor {
                 return Ok(action);
             }
         }
+        if self.rules.has_linux_calls {
+            if let Some(action) = self.dispatch_later_call(call)? {
+                return Ok(action);
+            }
+        }
         Ok(match call.number {
             clock_gettime | gettimeofday | time => self.read_clock(call),
             getrusage | times => self.read_usage(call),
@@ -106,7 +116,7 @@ impl Supervisor {
             }
             futex => self.futex(call)?,
 
-            read | readv | recvfrom | recvmsg | accept | accept4 => self.read(call),
+            read | readv | recvfrom | recvmsg | accept | accept4 => self.read(call)?,
             write | writev | pwritev2 | sendto | sendmsg => self.write(call)?,
             sendfile | splice | tee | vmsplice => self.transfer(call),
             epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6 => self.poll(call),
@@ -143,6 +153,26 @@ impl Supervisor {
         })
     }
 
+    /// Handles the calls that were refused, or left to the kernel, before the rule `has_linux_calls`.
+    fn dispatch_later_call(&mut self, call: &Call) -> io::Result<Option<Action>> {
+        use Sysno::*;
+        if self::time::has_invalid_time(call) {
+            return Ok(Some(Action::Fail(libc::EINVAL)));
+        }
+        Ok(Some(match call.number {
+            sendfile | splice | tee | vmsplice => self.copy(call)?,
+            sendmmsg => self.send_batch(call)?,
+            recvmmsg => self.receive_batch(call)?,
+            mknod | mknodat => self.create_node(call),
+            open | openat if self.has_named_pipe => return self.open_fifo(call),
+            signalfd | signalfd4 => self.create_signalfd(call),
+            rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call)?,
+            adjtimex | clock_adjtime => self.adjust_clock(call),
+            sethostname | setdomainname => self.withhold("renaming the host", libc::EPERM),
+            _ => return Ok(None),
+        }))
+    }
+
     fn apply(&mut self, call: Call, action: Action) -> io::Result<()> {
         match action {
             Action::Execute if self.network.is_some() => match self.preempt_kernel(&call) {
@@ -173,6 +203,8 @@ impl Supervisor {
     ///
     /// ```text
     /// event         the call waits for
+    /// Transfer      a pipe or socket to be ready for the first or the next bytes of a read or write
+    /// Writer        another thread to open a named pipe
     /// Space         room in a pipe for the rest of a large write
     /// Peer          another machine to accept a connection, or to acknowledge data
     /// Sync          the deadline, at which a simulated fsync ends
@@ -184,7 +216,9 @@ impl Supervisor {
     pub(super) fn end_wait(&mut self, wait: Wait) -> io::Result<()> {
         // A `signalfd` shows the signals of the process that polls it, so the supervisor's duplicate is not
         // ready. The thread must execute the call itself.
-        if self.has_signal_for_signalfd(&wait.call) {
+        let can_read_signal =
+            matches!(&wait.event, Event::Transfer { file, .. } if self.has_signal_to_read(&wait.call, file));
+        if can_read_signal || self.has_signal_for_signalfd(&wait.call) {
             return self.apply(wait.call, Action::Execute);
         }
         let may_have_signal = std::mem::take(&mut self.threads[wait.call.thread].may_have_signal);
@@ -193,6 +227,16 @@ impl Supervisor {
         let Wait { call, event, deadline } = wait;
         let has_expired = deadline <= self.clock.now();
         let action = match event {
+            Event::Transfer { file, done, .. } if is_ready => {
+                self.threads[call.thread].may_have_signal |= is_interrupted; // in case it waits again
+                self.continue_transfer(&call, file, done)?
+            }
+            Event::Transfer { done: done @ 1.., .. } if has_expired || is_interrupted => {
+                Action::Return(done as i64)
+            }
+            Event::Transfer { .. } if is_interrupted => self.interrupt_transfer(&call, deadline)?,
+            Event::Transfer { .. } if has_expired => Action::Fail(libc::EAGAIN),
+            Event::Writer { descriptor, .. } if is_interrupted => Action::Return(descriptor),
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
             Event::Peer(transfer) => self.end_transfer(&call, transfer, deadline, is_interrupted)?,
             Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
@@ -201,7 +245,12 @@ impl Supervisor {
             Event::Descriptors(files) if is_ready || is_interrupted => {
                 // The thread may close its files next, and the duplicates would keep them open.
                 drop(files);
-                Action::Execute
+                let is_select = matches!(call.number, Sysno::select | Sysno::pselect6);
+                if is_select && deadline != NEVER && self.rules.has_linux_calls {
+                    self.finish_select(&call, deadline)?
+                } else {
+                    Action::Execute
+                }
             }
             Event::Descriptors(_) if has_expired => descriptors::time_out(&call),
             Event::Futex { .. } if has_expired => Action::Fail(libc::ETIMEDOUT),

@@ -19,16 +19,19 @@
 //! Wait(event, deadline)   the thread waits for the event, the deadline in virtual time, or a signal
 //! ```
 
+use std::fs::{self, File};
 use std::io;
+use std::os::fd::AsRawFd;
 
 use syscalls::Sysno;
 
 use super::Action;
+use super::descriptors::list_polled;
 use super::time::{TIMESPEC, read_time};
-use crate::supervisor::Supervisor;
 use crate::supervisor::clock::NEVER;
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::tracee::Tracee;
+use crate::supervisor::{Supervisor, os};
 
 const IGNORED_BY_DEFAULT: u64 =
     bit(libc::SIGCHLD) | bit(libc::SIGCONT) | bit(libc::SIGURG) | bit(libc::SIGWINCH);
@@ -44,7 +47,7 @@ impl Supervisor {
     pub(super) fn send_signal(&mut self, call: &Call) -> io::Result<Action> {
         let [first, second, third, ..] = call.arguments;
         let (target, signal) = match call.number {
-            Sysno::tgkill => (Some(Tracee(second as i32)), third as i32),
+            Sysno::tgkill | Sysno::rt_tgsigqueueinfo => (Some(Tracee(second as i32)), third as i32),
             Sysno::tkill => (Some(Tracee(first as i32)), second as i32),
             _ => (None, second as i32),
         };
@@ -53,6 +56,9 @@ impl Supervisor {
         // so it is noted as a caveat for the report.
         match signal {
             libc::SIGKILL => self.reap_killed()?,
+            libc::SIGSTOP if self.rules.has_linux_calls => {
+                self.caveats.denials.insert("stopping a process with SIGSTOP".to_owned());
+            }
             libc::SIGSTOP => _ = self.allow_unsimulated("kill with SIGSTOP"),
             _ => self.expect_signal(target),
         }
@@ -61,9 +67,33 @@ impl Supervisor {
 
     /// Notes that a signal may be pending for one thread, or for any.
     pub(in crate::supervisor) fn expect_signal(&mut self, target: Option<Tracee>) {
-        for thread in self.threads.iter_mut() {
-            thread.may_have_signal |= target.is_none_or(|id| id == thread.id);
+        for thread in self.threads.iter_mut().filter(|thread| target.is_none_or(|id| id == thread.id)) {
+            thread.may_have_signal = true;
+            thread.may_have_unread_signal = true;
         }
+    }
+
+    /// Handles `signalfd`. It notes the set of signals, for `has_signal_for_signalfd`.
+    pub(super) fn create_signalfd(&mut self, call: &Call) -> Action {
+        let mask = call.thread.read_words(call.arguments[1]).unwrap_or([0])[0] as u64;
+        let process = self.threads[call.thread].process;
+        for thread in self.threads.iter_mut() {
+            if thread.id == call.thread || (self.rules.has_linux_calls && thread.process == process) {
+                thread.signalfd_mask |= mask;
+            }
+        }
+        Action::Execute
+    }
+
+    /// Returns whether a file is a `signalfd` from which the calling thread can read a signal.
+    pub(super) fn has_signal_to_read(&self, call: &Call, file: &File) -> bool {
+        if self.threads[call.thread].signalfd_mask == 0 || os::is_ready(file, libc::POLLIN) {
+            return false;
+        }
+        let details =
+            fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd())).unwrap_or_default();
+        let mask = read_signals(&details, "sigmask:");
+        mask != 0 && read_pending(&call.thread.read_proc("status")) & mask != 0
     }
 
     /// Returns whether a call of the `poll` family would find a signal in a `signalfd`. The thread's
@@ -72,16 +102,32 @@ impl Supervisor {
     /// The supervisor normally finds out whether a descriptor is ready by polling a duplicate of it. But a
     /// `signalfd` shows the signals of the process that polls it, so the duplicate is not ready. If this
     /// returns true, the caller therefore lets the thread itself execute the call.
-    pub(super) fn has_signal_for_signalfd(&self, call: &Call) -> bool {
+    pub(super) fn has_signal_for_signalfd(&mut self, call: &Call) -> bool {
         use Sysno::*;
+        let is_epoll = matches!(call.number, epoll_wait | epoll_pwait | epoll_pwait2);
+        let thread = &mut self.threads[call.thread];
+        if thread.signalfd_mask == 0 || !(is_epoll || matches!(call.number, poll | ppoll | select | pselect6))
+        {
+            return false;
+        }
+        let is_pending = || read_pending(&call.thread.read_proc("status")) & thread.signalfd_mask != 0;
+        if !self.rules.has_linux_calls {
+            return thread.may_have_signal && is_pending();
+        }
+        thread.may_have_unread_signal = thread.may_have_unread_signal && is_pending();
+        if !thread.may_have_unread_signal {
+            return false;
+        }
+        let descriptors: Vec<u64> = if is_epoll {
+            let details = call.thread.read_proc(&format!("fdinfo/{}", call.arguments[0] as i32));
+            let entries = details.lines().filter_map(|line| line.strip_prefix("tfd:"));
+            entries.filter_map(|entry| entry.split_whitespace().next()?.parse().ok()).collect()
+        } else {
+            list_polled(call).into_iter().map(|(descriptor, _)| descriptor).collect()
+        };
         let thread = &self.threads[call.thread];
-        thread.signalfd_mask != 0
-            && thread.may_have_signal
-            && matches!(
-                call.number,
-                epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6
-            )
-            && read_pending(&call.thread.read_proc("status")) & thread.signalfd_mask != 0
+        let mut files = descriptors.into_iter().filter_map(|descriptor| thread.duplicate(descriptor).ok());
+        files.any(|file| self.has_signal_to_read(call, &file))
     }
 
     /// Handles `pause`, `rt_sigsuspend` and `rt_sigtimedwait`.

@@ -20,18 +20,10 @@ impl Supervisor {
     /// Returns None for a call that is handled as on any other machine.
     pub(super) fn dispatch_for_server(&mut self, call: &Call) -> io::Result<Option<Action>> {
         use Sysno::*;
-        let second = call.arguments[1];
         Ok(Some(match call.number {
             open | openat if !self.rules.hides_host && is_usage_file(call) => Action::Fail(libc::ENOENT),
-            // A `signalfd` shows the signals of the thread that polls it, so the supervisor cannot poll it in
-            // the thread's place. It notes the set of signals instead.
-            signalfd | signalfd4 => {
-                self.threads[call.thread].signalfd_mask |=
-                    call.thread.read_words(second).unwrap_or([0])[0] as u64;
-                Action::Execute
-            }
+            signalfd | signalfd4 => self.create_signalfd(call),
             shmget | shmat | shmdt | shmctl => Action::Execute, // the machine has its own namespace for them
-            shutdown => Action::Execute,
             setuid | setgid | setgroups => Action::Execute,
             _ if self.rules.has_linux_calls => return self.dispatch_socket_call(call),
             _ => return self.dispatch_early_call(call),
@@ -44,7 +36,7 @@ impl Supervisor {
             socket if matches!(call.arguments[0] as i32, libc::AF_INET | libc::AF_INET6) => {
                 self.create_internet_socket(call)?
             }
-            bind | listen | connect | getsockname | getpeername | setsockopt | getsockopt => {
+            bind | listen | connect | shutdown | getsockname | getpeername | setsockopt | getsockopt => {
                 let Ok(file) = self.threads[call.thread].duplicate(call.arguments[0]) else {
                     return Ok(Some(Action::Execute));
                 };

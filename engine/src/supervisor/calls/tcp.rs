@@ -63,6 +63,7 @@ impl Supervisor {
             Sysno::bind => self.bind_tcp(call, &file, socket),
             Sysno::listen => self.listen(&file, socket),
             Sysno::connect => self.connect_tcp(call, file, socket),
+            Sysno::shutdown => Ok(self.shut_down(call, &file, socket)),
             Sysno::setsockopt => self.set_tcp_option(call, &file, socket),
             Sysno::getsockopt => self.get_tcp_option(call, &file, &socket),
             Sysno::getsockname => Ok(return_address(call, &socket, socket.own)),
@@ -196,19 +197,17 @@ impl Supervisor {
         }
         let file = self.threads[call.thread].duplicate(result as u64)?;
         let sockets = &mut self.get_network().sockets;
-        let (own, peer) = match names::read_peer(&file) {
+        let mut socket = Socket { settings: listener.settings, ..Socket::new(listener.family) };
+        match names::read_peer(&file) {
             Some(name) if name.is_remote() => {
                 sockets.note_connection(&file, name);
-                (name.peer.into(), name.own.into())
+                (socket.own, socket.peer) = (name.peer.into(), Some(name.own.into()));
             }
-            name => match name.and_then(|name| sockets.find_bound(name)) {
-                Some(client) => (client.peer.unwrap_or(listener.own), client.own),
-                None => (listener.own, listener.own),
-            },
-        };
-        let socket = Socket { own, peer: Some(peer), is_listening: false, ..listener };
+            Some(name) => sockets.pair_with_client(&file, &mut socket, name),
+            None => {}
+        }
         inherit_options(&file, &socket);
-        if call.arguments[1] != 0 {
+        if let Some(peer) = socket.peer.filter(|_| call.arguments[1] != 0) {
             call.thread.write(call.arguments[2], &room);
             return_address(call, &socket, peer);
         }

@@ -17,7 +17,7 @@ use syscalls::Sysno;
 use super::Action;
 use crate::supervisor::Supervisor;
 use crate::supervisor::clock::{MICROSECOND, MILLISECOND, NEVER, SECOND, Time};
-use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::thread::{Call, Event, State};
 use crate::supervisor::tracee::Tracee;
 
 /// The unit of the second field of a `timespec`.
@@ -40,7 +40,55 @@ pub fn split_time(time: Time, unit: Time) -> [i64; 2] {
     [time / SECOND, time % SECOND / unit]
 }
 
+/// Returns whether a call has a time or the id of a clock that the kernel would reject.
+pub(super) fn has_invalid_time(call: &Call) -> bool {
+    use Sysno::*;
+    let [first, second, third, fourth, fifth, _] = call.arguments;
+    let is_invalid = |address, unit: Time| {
+        let fields = call.thread.read_words(address);
+        fields.is_some_and(|[seconds, fraction]| seconds < 0 || !(0..SECOND / unit).contains(&fraction))
+    };
+    let has_invalid_setting =
+        |address, unit| address != 0 && (is_invalid(address, unit) || is_invalid(address + 16, unit));
+    // A negative id is the CPU clock of a process or thread.
+    let is_unknown_clock = first as i32 > libc::CLOCK_TAI;
+    match call.number {
+        clock_gettime => is_unknown_clock,
+        clock_nanosleep => is_unknown_clock || is_invalid(third, TIMESPEC),
+        nanosleep => is_invalid(first, TIMESPEC),
+        ppoll | rt_sigtimedwait => is_invalid(third, TIMESPEC),
+        epoll_pwait2 => is_invalid(fourth, TIMESPEC),
+        pselect6 => is_invalid(fifth, TIMESPEC),
+        select => read_time(call.thread, fifth, TIMEVAL) < 0,
+        futex => {
+            matches!(second as i32 & libc::FUTEX_CMD_MASK, libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET)
+                && is_invalid(fourth, TIMESPEC)
+        }
+        setitimer => has_invalid_setting(second, TIMEVAL),
+        timer_settime | timerfd_settime => has_invalid_setting(third, TIMESPEC),
+        _ => false,
+    }
+}
+
 impl Supervisor {
+    /// Advances the clock while no thread runs. If all of them wait, that takes no CPU time.
+    pub(in crate::supervisor) fn pass_time(&mut self, until: Time) {
+        let is_idle = self.threads.iter().all(|thread| !matches!(thread.state, State::Ready | State::AtCall));
+        if is_idle && self.rules.has_linux_calls {
+            self.clock.add_idle_time((until - self.clock.now()).max(0));
+        }
+        self.clock.advance_to(until);
+    }
+
+    /// Handles `adjtimex` and `clock_adjtime`. The kernel would change the host's clock, or report on it.
+    pub(super) fn adjust_clock(&mut self, call: &Call) -> Action {
+        let place = call.arguments[usize::from(call.number == Sysno::clock_adjtime)];
+        match call.thread.read_u32(place) {
+            Some(0) | None => self.allow_unsimulated(call.number.name()),
+            _ => self.withhold("setting the clock", libc::EPERM),
+        }
+    }
+
     /// Handles `clock_gettime(clock, result)`, `gettimeofday(result, zone)` and `time(result)`.
     pub(super) fn read_clock(&mut self, call: &Call) -> Action {
         let [first, second, ..] = call.arguments;
@@ -63,17 +111,17 @@ impl Supervisor {
         }
     }
 
-    /// Handles `times(result)` and `getrusage(who, result)`. Reports all virtual time as CPU time in user
+    /// Handles `times(result)` and `getrusage(who, result)`. Reports the machine's CPU time as that in user
     /// mode, which is the first field of both results, and no use of other resources.
     pub(super) fn read_usage(&self, call: &Call) -> Action {
-        let now = self.clock.now();
+        let used = self.clock.read(libc::CLOCK_PROCESS_CPUTIME_ID);
         if call.number == Sysno::times {
-            let ticks = now / (10 * MILLISECOND); // Linux reports 100 ticks a second
-            call.thread.write_words(call.arguments[0], &[ticks, 0, 0, 0]);
-            return Action::Return(ticks);
+            let tick = 10 * MILLISECOND; // Linux reports 100 ticks a second
+            call.thread.write_words(call.arguments[0], &[used / tick, 0, 0, 0]);
+            return Action::Return(self.clock.now() / tick);
         }
         call.thread.write(call.arguments[1], &[0; size_of::<libc::rusage>()]);
-        call.thread.write_words(call.arguments[1], &split_time(now, TIMEVAL));
+        call.thread.write_words(call.arguments[1], &split_time(used, TIMEVAL));
         Action::Return(0)
     }
 

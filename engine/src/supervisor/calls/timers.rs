@@ -142,7 +142,11 @@ impl Supervisor {
                 let time_left = timer.time_left(self.clock.now()) as u64;
                 timer.deadline = if seconds == 0 { NEVER } else { self.clock.after(seconds * SECOND) };
                 timer.interval = 0;
-                Action::Return(time_left.div_ceil(SECOND as u64) as i64)
+                // Linux rounds to the nearest second, but not down to 0.
+                let rounded =
+                    (time_left.saturating_add(SECOND as u64 / 2) / SECOND as u64).max(time_left.min(1));
+                let rounded_up = time_left.div_ceil(SECOND as u64);
+                Action::Return(if self.rules.has_linux_calls { rounded } else { rounded_up } as i64)
             }
         }
     }
@@ -155,7 +159,13 @@ impl Supervisor {
             _ => Name::Posix(id as i32),
         };
         let Some(index) = self.find_timer(call, name) else {
-            return self.allow_unsimulated(call.number.name()); // such as a duplicate of the descriptor
+            return match name {
+                _ if !self.rules.has_linux_calls => self.allow_unsimulated(call.number.name()),
+                Name::Descriptor(_) if self.threads[call.thread].duplicate(id).is_ok() => {
+                    self.deny("setting a timerfd through a duplicate, or from another process", libc::EINVAL)
+                }
+                _ => Action::Execute, // it fails
+            };
         };
         match call.number {
             Sysno::timer_delete => {

@@ -30,6 +30,10 @@ pub struct Socket {
     pub own: SocketAddr,
     pub peer: Option<SocketAddr>,
     pub is_listening: bool,
+    /// Whether it has been shut down for writing, or its connection has been reset.
+    pub has_stopped_writing: bool,
+    /// The inode of the other end of a connection within the machine, once that is accepted.
+    pub partner: Option<u64>,
     /// The latest of each option, in the order in which they were set.
     pub settings: Vec<Setting>,
 }
@@ -37,7 +41,15 @@ pub struct Socket {
 impl Socket {
     pub fn new(family: i32) -> Socket {
         let own = internet::any_address(family);
-        Socket { family, own, peer: None, is_listening: false, settings: Vec::new() }
+        Socket {
+            family,
+            own,
+            peer: None,
+            is_listening: false,
+            has_stopped_writing: false,
+            partner: None,
+            settings: Vec::new(),
+        }
     }
 
     /// Returns an unconnected socket of the kernel with the same family and options. With it, the kernel
@@ -128,10 +140,22 @@ impl Sockets {
         self.entries.get(&identify(file))
     }
 
-    /// Returns the socket that was bound with this name, even if it has been closed.
-    pub fn find_bound(&self, name: Name) -> Option<&Socket> {
-        let (_, inode) = self.ports.get(&name.own.port())?.iter().rfind(|(other, _)| *other == name)?;
-        self.entries.get(inode)
+    pub fn get_mut(&mut self, file: &File) -> Option<&mut Socket> {
+        self.entries.get_mut(&identify(file))
+    }
+
+    pub fn find_partner(&self, socket: &Socket) -> Option<&Socket> {
+        self.entries.get(&socket.partner?)
+    }
+
+    /// Makes an accepted socket the other end of the one that was bound with this name, which may be closed.
+    pub fn pair_with_client(&mut self, file: &File, socket: &mut Socket, name: Name) {
+        socket.partner =
+            self.list_bound(name.own.port()).filter(|bound| bound.0 == name).last().map(|bound| bound.1);
+        if let Some(client) = socket.partner.and_then(|inode| self.entries.get_mut(&inode)) {
+            (socket.own, socket.peer) = (client.peer.unwrap_or(socket.own), Some(client.own));
+            client.partner = Some(identify(file));
+        }
     }
 
     /// Returns the program's end of a connection to another machine, even if it has been closed. An incoming

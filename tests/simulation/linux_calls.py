@@ -1,0 +1,227 @@
+"""Small programs for `test_linux_calls.py`. Each returns what it has seen, which must be the same under the
+supervisor as on Linux. The arguments name those to run."""
+
+import ctypes
+import errno
+import os
+import select
+import signal
+import socket
+import struct
+import sys
+import threading
+import time
+from socket import AF_INET, AF_INET6, IPPROTO_TCP, SOL_SOCKET
+
+libc = ctypes.CDLL(None, use_errno=True)
+LARGE = bytes(range(256)) * 8192
+
+
+def attempt(action, *arguments):
+    try:
+        return action(*arguments)
+    except OSError as error:
+        return errno.errorcode[error.errno]
+
+
+def call(name, *arguments):
+    result = getattr(libc, name)(*arguments)
+    return errno.errorcode[ctypes.get_errno()] if result == -1 else result
+
+
+def connect():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return socket.create_connection(listener.getsockname()), listener.accept()[0]
+
+
+def later(action, *arguments):
+    thread = threading.Timer(0.01, action, arguments)
+    thread.start()
+    return thread
+
+
+def create(family, *options):
+    created = socket.socket(family)
+    for option in options:
+        created.setsockopt(*option, 1)
+    return created
+
+
+def see_options():
+    listener = create(AF_INET, (SOL_SOCKET, socket.SO_KEEPALIVE), (IPPROTO_TCP, socket.TCP_NODELAY))
+    listener.setsockopt(IPPROTO_TCP, socket.TCP_KEEPIDLE, 7)
+    listener.setsockopt(SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 20_000))
+    listener.listen()
+    client = socket.create_connection(("127.0.0.1", listener.getsockname()[1]))
+    accepted = listener.accept()[0]
+    options = [(IPPROTO_TCP, name) for name in (socket.TCP_NODELAY, socket.TCP_KEEPIDLE, socket.TCP_KEEPCNT)]
+    options += [(SOL_SOCKET, name) for name in (socket.SO_KEEPALIVE, socket.SO_DOMAIN, socket.SO_PROTOCOL)]
+    seen = [end.getsockopt(*option) for end in (accepted, client) for option in options]
+    return seen, attempt(client.setsockopt, IPPROTO_TCP, socket.TCP_KEEPIDLE, 0), attempt(accepted.recv, 1)
+
+
+def see_conflicts_of_ports():
+    only_ipv6 = (socket.IPPROTO_IPV6, socket.IPV6_V6ONLY)
+    hosts = [(AF_INET, "0.0.0.0"), (AF_INET, "127.0.0.1"), (AF_INET6, "::"), (AF_INET6, "::1")]
+    hosts += [(AF_INET6, "::", only_ipv6), (AF_INET6, "::ffff:127.0.0.1")]
+    seen = []
+    for reuse in ([], [(SOL_SOCKET, socket.SO_REUSEADDR)], [(SOL_SOCKET, socket.SO_REUSEPORT)]):
+        for family, host, *options in hosts:
+            for other_family, other_host, *other_options in hosts:
+                with (
+                    create(family, *options, *reuse) as one,
+                    create(other_family, *other_options, *reuse) as other,
+                ):
+                    one.bind((host, 7000))
+                    error = attempt(other.bind, (other_host, 7000))
+                    seen.append(error or (one.listen(), attempt(other.listen)))
+    return seen
+
+
+def see_both_families():
+    listener, seen = socket.create_server(("::", 7001), family=AF_INET6, dualstack_ipv6=True), []
+    for host in ("::1", "127.0.0.1", "127.0.0.9", "::ffff:127.0.0.1"):
+        client = socket.create_connection((host, 7001))
+        accepted, address = listener.accept()
+        client.send(b"a")
+        seen += [address[0], accepted.getsockname(), client.getpeername(), accepted.recvfrom(1)]
+        seen.append(address[1] == client.getsockname()[1])
+    return seen
+
+
+def see_refused_datagrams():
+    sender = socket.socket(type=socket.SOCK_DGRAM)
+    sender.connect(("127.0.0.1", 7002))
+    return sender.send(b"a"), attempt(sender.recv, 1), attempt(sender.send, bytes(70_000))
+
+
+def see_ends_of_connections():
+    fresh = socket.socket()
+    seen = [attempt(fresh.recv, 1), attempt(fresh.shutdown, socket.SHUT_WR), attempt(fresh.getpeername)]
+    near, far = connect()
+    far.close()
+    seen += [near.recv(1), near.send(b"a"), time.sleep(0.05), attempt(near.send, b"b")]
+    near, far = connect()
+    far.setsockopt(SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    far.close()
+    seen += [attempt(near.recv, 1), near.recv(1), attempt(near.send, b"a")]
+    near, far = connect()
+    far.shutdown(socket.SHUT_RD)
+    return [*seen, near.send(b"a"), near.sendto(b"b", ("127.0.0.1", 1))]
+
+
+def see_whole_transfers():
+    seen = []
+    for near, far in (connect(), socket.socketpair()):
+        thread = later(lambda near=near, seen=seen: seen.append(near.sendmsg([LARGE[:9], LARGE[9:]])))
+        received = far.recv(len(LARGE), socket.MSG_WAITALL)
+        thread.join()
+        near.send(b"a")
+        later(near.send, b"bc")
+        seen += [received == LARGE, far.recv(2, socket.MSG_WAITALL)]
+        later(near.close)
+        seen.append(far.recv(5, socket.MSG_WAITALL))
+    near, far = socket.socketpair()
+    return [*seen, sum(near.send(b"a") for _ in range(100))]
+
+
+def see_partial_transfers():
+    near, far = socket.socketpair()
+    far.setsockopt(SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("ll", 0, 20_000))
+    near.send(b"a")
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+    read_end, write_end = os.pipe()
+    written = os.write(write_end, LARGE)
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    return written, len(os.read(read_end, len(LARGE))), far.recv(2, socket.MSG_WAITALL)
+
+
+def see_copies():
+    near, far = connect()
+    with open("source", "wb+", buffering=0) as file, open("target", "wb+") as target:
+        file.write(LARGE)
+        file.seek(5)
+        seen = []
+        thread = later(lambda: seen.append(os.sendfile(near.fileno(), file.fileno(), None, 1 << 30)))
+        received = far.recv(len(LARGE) - 5, socket.MSG_WAITALL)
+        thread.join()
+        seen += [received == LARGE[5:], file.tell(), os.sendfile(1, file.fileno(), 65, 3)]
+        read_end, write_end = os.pipe()
+        later(near.send, b"abcdef")
+        seen += [os.splice(far.fileno(), write_end, 100), os.splice(read_end, 1, 2)]
+        seen += [os.splice(read_end, target.fileno(), 2), os.splice(read_end, far.fileno(), 9), near.recv(9)]
+        return seen, attempt(os.splice, read_end, far.fileno(), 1, None, None, os.SPLICE_F_NONBLOCK)
+
+
+def see_batches():
+    buffers = [ctypes.create_string_buffer(text, 2) for text in (b"ab", b"cd")]
+    vectors = [(ctypes.c_long * 2)(ctypes.addressof(buffer), 2) for buffer in buffers]
+    words = [word for vector in vectors for word in (0, 0, ctypes.addressof(vector), 1, 0, 0, 0, 0)]
+    headers, seen, wait_for_one = (ctypes.c_long * 16)(*words), [], 0x10000
+    for near, far in (connect(), socket.socketpair(type=socket.SOCK_DGRAM)):
+        seen += [
+            call("sendmmsg", near.fileno(), headers, 2, 0),
+            headers[7],
+            headers[15],
+            far.recv(2),
+            far.recv(2),
+        ]
+        later(near.send, b"e")
+        seen += [call("recvmmsg", far.fileno(), headers, 2, wait_for_one, None), buffers[0].raw]
+    return seen
+
+
+def see_named_pipes():
+    def write():
+        with open("pipe", "w") as file:
+            file.write("a")
+
+    def read():
+        descriptor = os.open("pipe", os.O_RDONLY)
+        os.set_blocking(descriptor, False)
+        seen.append(attempt(os.read, descriptor, 1) != b"")  # there is a writer by now
+        select.select([descriptor], [], [])
+        os.close(descriptor)
+
+    os.mkfifo("pipe")
+    seen = [attempt(os.open, "pipe", os.O_WRONLY | os.O_NONBLOCK)]
+    for first, second in ((write, read), (read, write)):
+        thread = later(second)
+        first()
+        thread.join()
+    return seen
+
+
+def see_calls_that_return_at_once():
+    read_end, write_end = os.pipe()
+    listener, (near, _far) = socket.create_server(("127.0.0.1", 0)), connect()
+    invalid = (ctypes.c_long * 2)(0, 2 * 10**9)
+    seen = [os.read(read_end, 0), attempt(os.read, write_end, 1), attempt(os.write, read_end, b"a")]
+    seen += [attempt(listener.recv, 1), attempt(near.accept), attempt(near.recv, 1, socket.MSG_ERRQUEUE)]
+    return seen, call("nanosleep", invalid, None), attempt(time.clock_gettime, 99)
+
+
+def see_times():
+    read_end, write_end = os.pipe()
+    readable, left = (ctypes.c_long * 16)(1 << read_end), (ctypes.c_long * 2)(1000, 0)
+    used = time.process_time()
+    threading.Timer(0.2, os.write, [write_end, b"a"]).start()
+    call("select", read_end + 1, readable, None, None, left)
+    signal.setitimer(signal.ITIMER_REAL, 0.001 + 10**6)
+    return left[0] + left[1] / 10**6 < 999.9, time.process_time() - used < 0.1, signal.alarm(0) <= 10**6
+
+
+def see_signal_descriptors():
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+    descriptor = call("signalfd", -1, (ctypes.c_uint64 * 16)(1 << (signal.SIGUSR1 - 1)), 0)
+    later(libc.sigqueue, os.getpid(), signal.SIGUSR1, 0)
+    seen = [os.read(descriptor, 128)[0]]
+    os.kill(os.getpid(), signal.SIGUSR1)
+    seen.append(select.select([os.pipe()[0]], [], [], 0.01))
+    return seen, len(select.select([descriptor], [], [])[0])
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:]:
+        print(name, globals()[name](), flush=True)

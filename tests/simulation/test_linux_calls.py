@@ -1,0 +1,72 @@
+"""The same programs run on Linux and on a server's machine, and must see the same."""
+
+from __future__ import annotations
+
+import importlib.util
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from dscheck.simulation.machines.machine import Caveats
+from dscheck.simulation.machines.program import Program
+from source_tree import ROOT
+
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(ROOT)
+    from benchmarks.simulation.linux.machines import run_on_linux, run_supervised
+
+pytestmark = pytest.mark.usefixtures("needs_supervisor")
+
+SCRIPT = Path(__file__).with_name("linux_calls.py")
+
+
+def run_python(*arguments: str) -> Program:
+    return Program((sys.executable, "-IS", *arguments), {})
+
+
+@pytest.mark.slow
+def test_calls_have_the_results_that_they_have_on_linux() -> None:
+    names = re.findall(r"^def (see_\w+)", SCRIPT.read_text(), re.MULTILINE)
+    program, caveats = run_python(str(SCRIPT), *names), Caveats()
+    expected = run_on_linux(program).splitlines()
+    assert expected[-1].startswith(names[-1]), expected
+    assert run_supervised(program, caveats=caveats).splitlines() == expected
+    assert caveats == Caveats(withheld=caveats.withheld & {"rseq"})  # glibc probes for that
+
+
+@pytest.mark.slow
+def test_what_differs_from_linux_is_named() -> None:
+    code = """
+from _socket import *
+socket().setsockopt(SOL_SOCKET, SO_RCVLOWAT, 2)
+try: socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)
+except OSError: pass
+listener = socket(); listener.bind(("127.0.0.1", 7)); listener.listen(0)
+for client in [socket(), socket()]: client.setblocking(False); client.connect_ex(("127.0.0.1", 7))
+"""
+    caveats = Caveats()
+    assert run_supervised(run_python("-c", code), caveats=caveats) == ""
+    full_queue = "a pending connection to a full accept queue of the same node"
+    assert caveats.denials == {"the effect of SO_RCVLOWAT", full_queue}
+    assert "SCTP" in caveats.withheld
+
+
+@pytest.mark.slow
+def test_a_sample_of_the_tests_of_cpython_passes() -> None:
+    if not (importlib.util.find_spec("test") and importlib.util.find_spec("test.test_socket")):
+        pytest.skip("this Python lacks its own tests; Debian has them in libpython3-testsuite")
+    sample = r"\.(BasicTCPTest|CreateServer\w*|RecvmsgRFC3542AncillaryUDP6Test|ContextManagersTest)\."
+    command = [
+        sys.executable,
+        "-m",
+        "benchmarks.simulation.linux",
+        "test_socket",
+        "--verbose",
+        "--tests",
+        sample,
+    ]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert re.search(r"in all: (\d\d+) of \1 ", result.stdout), result.stdout + result.stderr
