@@ -202,18 +202,33 @@ def see_calls_that_return_at_once():
     return seen, call("nanosleep", invalid, None), attempt(time.clock_gettime, 99)
 
 
-def see_times():
+def see_interrupted_waits():
     read_end, write_end = os.pipe()
-    readable, left = (ctypes.c_long * 16)(1 << read_end), (ctypes.c_long * 2)(1000, 0)
-    used = time.process_time()
-    threading.Timer(0.2, os.write, [write_end, b"a"]).start()
-    call("select", read_end + 1, readable, None, None, left)
-    signal.setitimer(signal.ITIMER_REAL, 0.001 + 10**6)
-    return left[0] + left[1] / 10**6 < 999.9, time.process_time() - used < 0.1, signal.alarm(0) <= 10**6
+    if not (child := os.fork()):
+        os._exit(len(os.read(read_end, 1)))
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+    seen = [call("waitpid", child, None, 0), call("read", read_end, b" ", 1)]
+    signal.siginterrupt(signal.SIGALRM, False)
+    threading.Timer(0.05, os.write, [write_end, b"a"]).start()
+    seen.append(call("waitpid", child, None, 0) == child)
+    signal.setitimer(signal.ITIMER_REAL, 10**6 + 0.001)
+    return seen, signal.alarm(0) <= 10**6
+
+
+def see_full_queues():
+    seen = []
+    for family, address in ((socket.AF_UNIX, "listener"), (AF_INET, ("127.0.0.1", 7003))):
+        listener, first, second = (socket.socket(family) for _ in range(3))
+        listener.bind(address)
+        listener.listen(0)
+        first.connect(address)
+        later(listener.accept)
+        seen.append(second.connect_ex(address))
+    return seen
 
 
 def see_signal_descriptors():
-    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
     descriptor = call("signalfd", -1, (ctypes.c_uint64 * 16)(1 << (signal.SIGUSR1 - 1)), 0)
     later(libc.sigqueue, os.getpid(), signal.SIGUSR1, 0)
     seen = [os.read(descriptor, 128)[0]]
@@ -223,5 +238,6 @@ def see_signal_descriptors():
 
 
 if __name__ == "__main__":
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
     for name in sys.argv[1:]:
         print(name, globals()[name](), flush=True)

@@ -38,6 +38,30 @@ def test_calls_have_the_results_that_they_have_on_linux() -> None:
 
 
 @pytest.mark.slow
+def test_a_wait_reduces_the_timeout_of_select_and_takes_no_cpu_time() -> None:
+    code = """
+import _thread, ctypes, os, time
+read_end, write_end = os.pipe()
+_thread.start_new_thread(lambda: (time.sleep(10), os.write(write_end, b"a")), ())
+readable, left = (ctypes.c_long * 16)(1 << read_end), (ctypes.c_long * 2)(100, 500_000)
+ctypes.CDLL(None).select(read_end + 1, readable, None, None, left)
+print(left[0], int(time.process_time()))
+"""
+    assert run_supervised(run_python("-c", code)) == "90 0\n"
+
+
+@pytest.mark.slow
+def test_the_main_thread_gets_the_signals_of_its_process() -> None:
+    code = """
+import _signal, _thread, time
+for _ in range(8): _thread.start_new_thread(time.sleep, (1000,))
+_signal.signal(_signal.SIGALRM, lambda *_: print(end="."))
+for _ in range(5): _signal.alarm(1); _signal.pause()
+"""
+    assert run_supervised(run_python("-c", code)) == "....."
+
+
+@pytest.mark.slow
 def test_what_differs_from_linux_is_named() -> None:
     code = """
 from _socket import *
@@ -58,6 +82,8 @@ for client in [socket(), socket()]: client.setblocking(False); client.connect_ex
 def test_a_sample_of_the_tests_of_cpython_passes() -> None:
     if not (importlib.util.find_spec("test") and importlib.util.find_spec("test.test_socket")):
         pytest.skip("this Python lacks its own tests; Debian has them in libpython3-testsuite")
+    if subprocess.run(["sh", "-c", "unshare --map-root-user --net true"], check=False).returncode:
+        pytest.skip("there are no user namespaces")
     sample = r"\.(BasicTCPTest|CreateServer\w*|RecvmsgRFC3542AncillaryUDP6Test|ContextManagersTest)\."
     command = [
         sys.executable,

@@ -24,6 +24,8 @@ from dscheck.simulation.workloads import find_workload
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
 
 SECOND = 10**9
+NO_CAVEATS = (Caveats(), Caveats(withheld={"rseq"}))
+"""Newer releases of glibc probe for `rseq`."""
 PRELUDE = "import ctypes, fcntl, mmap, os, select, signal, sys, threading, time\nlibc = ctypes.CDLL(None)\n"
 
 
@@ -107,7 +109,7 @@ WAITS = {
 def test_a_wait_takes_virtual_time(boot, name):
     machine = boot(f"start = time.monotonic()\n{WAITS[name]}\nprint(round(time.monotonic() - start))")
     assert finish(machine) == "1000"
-    assert machine.caveats == Caveats()
+    assert machine.caveats in NO_CAVEATS
 
 
 @pytest.mark.slow
@@ -189,7 +191,7 @@ def test_any_thread_can_end_the_program(boot, code, status, main):
 def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
     machine = boot("end = time.time() + 1\nwhile time.time() < end: pass")
     finish(machine)
-    assert machine.caveats == Caveats()
+    assert machine.caveats in NO_CAVEATS
 
 
 @pytest.mark.slow
@@ -236,7 +238,7 @@ def test_a_spin_lock_repeats_exactly(boot):
     """
     first, second = boot(code), boot(code)
     assert finish(first) == finish(second)
-    assert first.caveats == Caveats()
+    assert first.caveats in NO_CAVEATS
 
 
 @pytest.mark.slow

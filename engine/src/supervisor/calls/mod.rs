@@ -161,6 +161,7 @@ impl Supervisor {
         }
         Ok(Some(match call.number {
             sendfile | splice | tee | vmsplice => self.copy(call)?,
+            connect if self.is_unix_socket(call) => self.connect_unix(call)?,
             sendmmsg => self.send_batch(call)?,
             recvmmsg => self.receive_batch(call)?,
             mknod | mknodat => self.create_node(call),
@@ -222,7 +223,7 @@ impl Supervisor {
             return self.apply(wait.call, Action::Execute);
         }
         let may_have_signal = std::mem::take(&mut self.threads[wait.call.thread].may_have_signal);
-        let is_interrupted = may_have_signal && signals::interrupts(&wait.call);
+        let is_interrupted = may_have_signal && self.is_interrupted(&wait.call);
         let is_ready = wait.has_ready_file();
         let Wait { call, event, deadline } = wait;
         let has_expired = deadline <= self.clock.now();
@@ -240,6 +241,7 @@ impl Supervisor {
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
             Event::Peer(transfer) => self.end_transfer(&call, transfer, deadline, is_interrupted)?,
             Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
+            Event::Retry if is_interrupted && self.rules.has_linux_calls => self.interrupt_retry(&call)?,
             Event::Retry if has_expired || is_interrupted => Action::Done,
             // With a signal pending, the kernel returns at once, and knows whether to restart the call.
             Event::Descriptors(files) if is_ready || is_interrupted => {

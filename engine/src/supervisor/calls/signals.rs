@@ -4,7 +4,7 @@
 //! interrupt it there. If thread A sends SIGUSR1 while B is in `nanosleep`:
 //!
 //! 1. `send_signal` lets the kernel send it, and sets B's `may_have_signal`, which makes B ready to run.
-//! 2. `interrupts` reads B's pending, blocked and ignored signals from /proc.
+//! 2. `is_interrupted` reads B's pending, blocked and ignored signals from /proc.
 //! 3. If one of them would end a real wait, B's call returns EINTR, and the kernel runs its handler.
 //!    Otherwise B goes on waiting.
 //!
@@ -29,12 +29,15 @@ use super::Action;
 use super::descriptors::list_polled;
 use super::time::{TIMESPEC, read_time};
 use crate::supervisor::clock::NEVER;
-use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::thread::{Call, Event, Thread};
 use crate::supervisor::tracee::Tracee;
 use crate::supervisor::{Supervisor, os};
 
 const IGNORED_BY_DEFAULT: u64 =
     bit(libc::SIGCHLD) | bit(libc::SIGCONT) | bit(libc::SIGURG) | bit(libc::SIGWINCH);
+
+/// The result with which a call asks the kernel to restart it, or to fail it with `EINTR`.
+const ERESTARTSYS: i64 = 512;
 
 /// Returns a signal's bit in a set of signals.
 const fn bit(signal: i32) -> u64 {
@@ -71,6 +74,34 @@ impl Supervisor {
             thread.may_have_signal = true;
             thread.may_have_unread_signal = true;
         }
+    }
+
+    /// Returns whether a signal is pending that ends the wait in this call. As in Linux, a signal for a whole
+    /// process goes to its main thread, if that waits and can take it.
+    pub(super) fn is_interrupted(&self, call: &Call) -> bool {
+        let (own, mut shared) = read_interrupting(call);
+        let process = self.threads[call.thread].process;
+        if shared != 0 && process != call.thread && self.rules.has_linux_calls {
+            let main = self.threads.get(process).filter(|main| main.may_have_signal);
+            shared &= !main.and_then(Thread::wait).map_or(0, |wait| read_interrupting(&wait.call).1);
+        }
+        own | shared != 0
+    }
+
+    /// Interrupts a call that is set up to be repeated. Unless the signal's handler has `SA_RESTART`, it fails.
+    pub(super) fn interrupt_retry(&mut self, call: &Call) -> io::Result<Action> {
+        use Sysno::*;
+        // The kernel has tried these calls, so the thread is on its way back from one. It must go on at once,
+        // before another thread takes the signal.
+        if matches!(call.number, wait4 | waitid | flock | fcntl | open | openat | write | sendto | sendmsg) {
+            call.load();
+            call.thread.set_registers(&libc::user_regs_struct {
+                rax: -ERESTARTSYS as u64,
+                ..call.thread.registers()
+            });
+            self.run_to_next_stop(call.thread)?;
+        }
+        Ok(Action::Done)
     }
 
     /// Handles `signalfd`. It notes the set of signals, for `has_signal_for_signalfd`.
@@ -195,10 +226,10 @@ fn read_pending(status: &str) -> u64 {
     read_signals(status, "SigPnd:") | read_signals(status, "ShdPnd:")
 }
 
-/// Returns whether a signal is pending that ends the wait in this call.
-pub fn interrupts(call: &Call) -> bool {
+/// Returns the pending signals that end the wait in this call: those for the thread, and those for its process.
+fn read_interrupting(call: &Call) -> (u64, u64) {
     let status = call.thread.read_proc("status");
-    let (signals, pending) = (|field| read_signals(&status, field), read_pending(&status));
+    let signals = |field| read_signals(&status, field);
     // `SigIgn` has the signals that are set to be ignored, `SigCgt` those with a handler, and `SigBlk` the
     // blocked ones. A signal ends the wait if the call awaits it, or if it is neither blocked nor ignored.
     let ignored = signals("SigIgn:") | (IGNORED_BY_DEFAULT & !signals("SigCgt:"));
@@ -206,5 +237,6 @@ pub fn interrupts(call: &Call) -> bool {
         Some(mask) if call.number == Sysno::rt_sigtimedwait => (mask, signals("SigBlk:")),
         mask => (0, mask.unwrap_or_else(|| signals("SigBlk:"))),
     };
-    pending & (awaited | !(blocked | ignored)) != 0
+    let effective = awaited | !(blocked | ignored);
+    (signals("SigPnd:") & effective, signals("ShdPnd:") & effective)
 }

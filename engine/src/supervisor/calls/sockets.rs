@@ -43,6 +43,7 @@ impl Supervisor {
                 match self.get_network().sockets.get(&file).cloned() {
                     Some(entry) => self.use_tcp_socket(call, file, entry),
                     None if is_internet_socket(&file) => self.use_udp_socket(call, &file)?,
+                    None if call.number == connect => return Ok(None),
                     None => Action::Execute,
                 }
             }

@@ -18,6 +18,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::descriptors::{list_buffers, read_flags};
+use super::udp::read_destination;
 use crate::supervisor::clock::{MILLISECOND, NEVER, Time};
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::thread::{Call, Event};
@@ -63,11 +64,14 @@ impl Supervisor {
 
     /// Handles `write` and the like, for a file that is not regular and stays within the machine.
     pub(super) fn write_in_parts(&mut self, call: &Call, file: File) -> io::Result<Action> {
-        if let Some(action) = self.check_tcp_write(&file, count_bytes(call)) {
-            return Ok(action);
+        if read_flags(call) & libc::MSG_FASTOPEN != 0 && self.find_tcp_socket(call).is_some() {
+            return Ok(self.withhold("TCP Fast Open", libc::EOPNOTSUPP));
         }
         let (size, may_block) = (count_bytes(call), may_block(call, &file));
-        let has_destination = !super::udp::read_destination(call).0.is_empty();
+        if let Some(action) = self.check_tcp_write(&file, size) {
+            return Ok(action);
+        }
+        let has_destination = !read_destination(call).0.is_empty();
         let is_ready = os::is_ready(&file, POLLOUT);
         if !is_ready && !has_room(&file) {
             if may_block && size > 0 && !has_access_mode(&file, libc::O_RDONLY) {
@@ -90,6 +94,18 @@ impl Supervisor {
             Ok(count @ 1..) if may_block && count < size => self.wait_for_transfer(file, POLLOUT, count),
             _ => Action::Return(result),
         })
+    }
+
+    pub(super) fn is_unix_socket(&self, call: &Call) -> bool {
+        let file = self.threads[call.thread].duplicate(call.arguments[0]);
+        file.is_ok_and(|file| names::read_option(&file, libc::SO_DOMAIN) == libc::AF_UNIX)
+    }
+
+    /// Handles `connect` for a Unix socket, which waits while the listener's queue is full.
+    pub(super) fn connect_unix(&mut self, call: &Call) -> io::Result<Action> {
+        let file = self.threads[call.thread].duplicate(call.arguments[0])?;
+        let is_full = self.execute_without_blocking(call, &file)? == -i64::from(libc::EAGAIN);
+        Ok(if is_full && os::is_blocking(&file) { self.retry_later(call) } else { Action::Done })
     }
 
     /// TCP ignores the address in a call that sends, whereas a Unix socket rejects it.

@@ -6,9 +6,9 @@
 
 use std::fs::File;
 use std::io;
-use std::net::{IpAddr, SocketAddr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
-use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_UDP};
+use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_UDP, SOL_SOCKET};
 use syscalls::Sysno;
 
 use super::Action;
@@ -41,6 +41,14 @@ impl Supervisor {
                 self.withhold("UDP_SEGMENT", libc::ENOPROTOOPT)
             }
             (Sysno::setsockopt, IPPROTO_UDP, libc::UDP_CORK) => self.deny("UDP_CORK", libc::ENOPROTOOPT),
+            (
+                Sysno::setsockopt,
+                SOL_SOCKET,
+                libc::SO_TIMESTAMP | libc::SO_TIMESTAMPNS | libc::SO_TIMESTAMPING,
+            ) => {
+                self.caveats.denials.insert("the times of datagrams, which are real".to_owned());
+                Action::Execute
+            }
             // No interface has a route for multicast. Joining a group succeeds anyway, and sending is denied.
             (Sysno::setsockopt, IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::MCAST_JOIN_GROUP)
             | (Sysno::setsockopt, IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP | libc::MCAST_JOIN_GROUP) => {
@@ -87,7 +95,7 @@ impl Supervisor {
             Ok(port) => port,
             Err(error) => return fail(error),
         };
-        if is_for_many(destination) {
+        if is_for_many(destination, self.get_network().address) {
             return self.deny("multicast or broadcast", libc::ENETUNREACH);
         }
         let Some(remote) = self.find_remote(destination).filter(|remote| remote.port() != 0 || is_raw(file))
@@ -117,8 +125,9 @@ fn is_raw(file: &File) -> bool {
     names::read_option(file, libc::SO_TYPE) == libc::SOCK_RAW
 }
 
-fn is_for_many(destination: SocketAddr) -> bool {
-    destination.ip().is_multicast() || matches!(destination.ip(), IpAddr::V4(host) if host.is_broadcast())
+fn is_for_many(destination: SocketAddr, own: Ipv4Addr) -> bool {
+    let broadcasts = [Ipv4Addr::BROADCAST, own | Ipv4Addr::new(0, 0, 0, 255)];
+    destination.ip().is_multicast() || broadcasts.iter().any(|host| destination.ip() == *host)
 }
 
 /// Returns the encoded address of a call that sends, which is empty if it has none, and its flags.
