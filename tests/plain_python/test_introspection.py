@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import builtins
 import json
+import pickle
+import pprint
 from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Hashable
 from copy import deepcopy
 from functools import partial
 
 import pytest
 
-from dscheck import Model, Verdict, action, always, explore, follow, var
+from dscheck import Model, ModelError, Verdict, action, always, explore, follow, var
 from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
 KINDS = (set, list, dict)
@@ -18,7 +21,7 @@ kind_of = type
 INITIAL = {
     "seen": {"a", "b"},
     "log": [{1}, [2]],
-    "terms": {1: {2}},
+    "terms": {1: {2}, 0: {3}},
     "queue": deque([1]),
     "tally": Counter(a=1),
     "number": 1,
@@ -48,6 +51,10 @@ USES = {
     "new class": lambda x: type("Sub", (type(x),), {}).__base__,
     "text": lambda x: repr(x) if x != INITIAL["seen"] else "",
     "json": lambda x: json.dumps(x, default=sorted),
+    "pretty": lambda x: pprint.pformat(x) if x != INITIAL["seen"] else "",
+    "attributes": lambda x: hasattr(x, "__dict__"),
+    "hashable": lambda x: isinstance(x, Hashable),
+    "pickle": lambda x: pickle.loads(pickle.dumps(x)) == x,
     "handler": measure_list,
     "equality": lambda x: [(x == other, other != x) for other in ({"a": 1}, Counter(a=1, b=0), [1], {1})],
     "union": lambda x: isinstance(x, dict) and (type(x | OrderedDict()), type(defaultdict(int) | x)),
@@ -130,3 +137,23 @@ def test_a_model_that_calls_type_can_map_each_node_to_a_member_of_one_set(direct
 
     result = explore(Typed(nodes=2), direct=direct)
     assert (result.verdict, result.states) == (Verdict.HOLDS, explore(TwoPhaseCommit(nodes=2)).states)
+
+
+def test_a_subclass_of_list_is_a_list_unless_it_adds_behaviour():
+    class Log(list):
+        """It only has another name."""
+
+    class Bounded(list):
+        def append(self, item):
+            self[:] = [item]
+
+    class Logged(Model):
+        log: list[int] = var(Log([1]))
+
+        @action
+        def cut(self) -> None:
+            self.log.clear()
+
+    assert explore(Logged()).states == 2
+    with pytest.raises(ModelError, match="is a Bounded"):
+        var(Bounded())

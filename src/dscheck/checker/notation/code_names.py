@@ -22,7 +22,9 @@ _MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
 _REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
-_SERIALISERS = frozenset(("dump", "dumps", "JSONEncoder", "packb"))
+_INSPECTORS = frozenset(
+    ("dump", "dumps", "JSONEncoder", "packb", "pformat", "saferepr", "PrettyPrinter", "Hashable", "dir")
+)
 
 
 class CallGraph:
@@ -77,16 +79,18 @@ def calls_type(code: CodeType) -> bool:
     return False
 
 
-def may_hide_rejection(code: CodeType) -> bool:
-    """Return whether a function might go on after a proxy is rejected, so that no error reveals that.
+def may_notice_proxy(code: CodeType) -> bool:
+    """Return whether a function might treat a proxy differently from a built-in container, without an error.
 
-    That takes a handler for such errors, or a serialiser with a fallback, as in `json.dumps(x, default=str)`.
+    That takes a handler for such errors, or introspection, such as that of `json.dumps(x, default=str)`.
 
-    >>> [may_hide_rejection(compile(f"try: f()\\nexcept {x}: pass", "", "exec")) for x in ("KeyError", "")]
+    >>> [may_notice_proxy(compile(f"try: f()\\nexcept {x}: pass", "", "exec")) for x in ("KeyError", "")]
     [False, True]
     """
     names = used_names(code)
-    if not names.isdisjoint(_SERIALISERS) or ("suppress" in names and not names.isdisjoint(_REJECTIONS)):
+    if not names.isdisjoint(_INSPECTORS) or ("suppress" in names and not names.isdisjoint(_REJECTIONS)):
+        return True
+    if any("__dict__" in nested.co_consts for nested in nested_codes(code)):
         return True
     for nested in codes_with(code, "PUSH_EXC_INFO"):
         operations = [step.opname for step in get_instructions(nested)]

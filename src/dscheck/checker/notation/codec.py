@@ -18,7 +18,7 @@ from collections.abc import Hashable
 from dataclasses import fields, is_dataclass
 from enum import Enum, Flag
 from types import SimpleNamespace
-from typing import Any, Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple, NoReturn, Self
 
 from dscheck._engine import InvalidValue, Packed, SortedSetBase, configure_codec, freeze
 from dscheck.checker.notation.introspection import NodeCopy, Ranked, inspect_type
@@ -35,11 +35,17 @@ from dscheck.common.errors import ModelError
 DICT_CLASSES: Final = (dict, defaultdict, Counter, OrderedDict)
 
 
+def hide_dict(self: object) -> NoReturn:
+    """The getter of `__dict__` in a subclass of a built-in container, since that has none."""
+    raise AttributeError(f"'{self.__class__.__name__}' object has no attribute '__dict__'")
+
+
 class SortedSet(SortedSetBase):
     """A thawed set. It iterates in canonical order, since that of a `set` differs between processes."""
 
     _order: tuple[Any, ...] = ()
     """Its possible members, or those that it had when it was thawed, in canonical order; or none."""
+    __dict__ = property(hide_dict)  # type: ignore[assignment]
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:

@@ -17,6 +17,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
 from dscheck.checker.notation.annotations import is_optional
+from dscheck.checker.notation.codec import hide_dict
 from dscheck.checker.notation.marks import mark_of
 from dscheck.checker.notation.parameters import Param
 from dscheck.checker.notation.values import NotAValue
@@ -137,6 +138,7 @@ class _Constant:
 
 class ReadOnlyList(_Constant, list[Any]):
     _builtin_class = list
+    __dict__ = property(hide_dict)  # type: ignore[assignment]
     append = extend = insert = remove = pop = clear = sort = reverse = _reject_change
     __setitem__ = __delitem__ = __iadd__ = __imul__ = _reject_change
 
@@ -146,6 +148,7 @@ class ReadOnlyList(_Constant, list[Any]):
 
 class ReadOnlyDict(_Constant, dict[Any, Any]):
     _builtin_class = dict
+    __dict__ = property(hide_dict)  # type: ignore[assignment]
     update = pop = popitem = clear = setdefault = _reject_change
     __setitem__ = __delitem__ = __ior__ = _reject_change
 
@@ -158,9 +161,13 @@ class ReadOnlyDict(_Constant, dict[Any, Any]):
 
 class ReadOnlySet(_Constant, set[Any]):
     _builtin_class = set
+    __dict__ = property(hide_dict)  # type: ignore[assignment]
     add = discard = remove = pop = clear = update = _reject_change
     difference_update = intersection_update = symmetric_difference_update = _reject_change
     __ior__ = __iand__ = __isub__ = __ixor__ = _reject_change
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (set(self),)
 
     def __repr__(self) -> str:
         return repr(set(self))

@@ -16,7 +16,7 @@ from itertools import chain
 from types import FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import find_setup_methods, may_hide_rejection, used_names
+from dscheck.checker.notation.code_names import find_setup_methods, may_notice_proxy, used_names
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.user_frames import is_user_code
@@ -154,7 +154,7 @@ class NamedObjects:
 
     def _note_container_uses(self, function: FunctionType) -> None:
         self.type_substitutes.add_uses(function)
-        self.needs_real_objects |= may_hide_rejection(function.__code__)
+        self.needs_real_objects |= may_notice_proxy(function.__code__)
 
     def _add_code(self, code: FunctionType | type) -> None:
         if code not in self._seen:

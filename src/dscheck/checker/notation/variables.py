@@ -51,6 +51,12 @@ _INITIAL: Final = "initial value of a variable"
 
 T = TypeVar("T")
 
+_OF_EVERY_CLASS = frozenset(
+    f"__{name}__"
+    for name in ("module", "doc", "dict", "weakref", "orig_bases", "firstlineno", "static_attributes")
+)
+"""The attributes that Python gives a class with an empty body."""
+
 
 def var(initial: T, *, fixed_keys: bool = True) -> T:
     """Declare a state variable of a model or node: ``term: int = var(0)``. It survives crashes.
@@ -78,14 +84,23 @@ def volatile(initial: T, *, fixed_keys: bool = True) -> T:
 
 
 def _declare(initial: Any, *, durable: bool, fixed_keys: bool = False) -> Variable:
+    initial = _drop_empty_subclass(initial)
     variable = _choose_kind(initial, durable=durable, fixed_keys=fixed_keys)
     variable.declared_as = deepcopy(initial)
     while isinstance(initial, Each):
         initial = initial.value
     if not isinstance(getattr(variable, "entries", variable), CounterVariable):
+        pack(initial, _INITIAL)  # raises if no state can hold it
         containers = list_containers(initial)
         variable.has_shared_initial = len(set(map(id, containers))) < len(containers)
     return variable
+
+
+def _drop_empty_subclass(initial: Any) -> Any:
+    """Return a built-in list or set for an instance of a subclass that only gives it another name."""
+    cls = initial.__class__
+    is_renamed = cls.__bases__ in ((list,), (set,)) and vars(cls).keys() <= _OF_EVERY_CLASS
+    return cls.__base__(initial) if is_renamed else initial
 
 
 def _choose_kind(initial: Any, *, durable: bool, fixed_keys: bool) -> Variable:
