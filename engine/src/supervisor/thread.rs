@@ -22,7 +22,6 @@ use std::rc::Rc;
 use libc::user_regs_struct as Registers;
 use syscalls::Sysno;
 
-use super::calls::connections::Transfer;
 use super::clock::{NEVER, Time};
 use super::disk::PendingSync;
 use super::os;
@@ -108,8 +107,6 @@ pub enum Event {
         data: Vec<u8>,
         written: usize,
     },
-    /// A socket whose peer is another machine is writable.
-    Peer(Transfer),
     /// A simulated `fsync` or similar call, which ends at the deadline.
     Sync(PendingSync),
     /// A process ends, or the deadline comes. The call has been rewound, so that it is then tried again.
@@ -137,7 +134,6 @@ impl Wait {
             }
             Event::Transfer { file, events, .. } => entries.push(os::poll_entry(file, *events)),
             Event::Space { file, .. } => entries.push(os::poll_entry(file, libc::POLLOUT)),
-            Event::Peer(transfer) => entries.push(os::poll_entry(&transfer.socket, libc::POLLOUT)),
             _ => {}
         }
     }

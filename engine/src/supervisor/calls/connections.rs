@@ -12,18 +12,9 @@ use syscalls::Sysno;
 use super::Action;
 use super::descriptors::{read_buffers, read_flags};
 use super::transfers::{count_queued, may_block};
-use crate::supervisor::clock::{NEVER, Time};
 use crate::supervisor::network::names::{self, Name};
-use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
-
-/// A write or a `connect` that may have to wait until its socket is writable.
-pub struct Transfer {
-    pub socket: File,
-    peer: Name,
-    data: Vec<u8>,
-    written: usize,
-}
 
 fn read_remote_peer(socket: &File) -> Option<Name> {
     names::read_peer(socket).filter(|peer| peer.is_remote())
@@ -34,34 +25,33 @@ impl Supervisor {
     pub(super) fn connect_to_peer(&mut self, call: &Call, socket: File, peer: Name) -> io::Result<Action> {
         self.get_network().connect(&socket, peer)?;
         self.configure_connection(&socket);
-        Ok(self.wait_for_answer(call, socket, peer, libc::EINPROGRESS))
+        Ok(self.wait_for_answer(call, socket, libc::EINPROGRESS))
     }
 
-    /// Handles a `connect` of a socket that has called it before.
+    /// Handles a `connect` of a socket that has called it before, or that has waited for the answer.
     pub(super) fn repeat_connect(&mut self, call: &Call, socket: File, peer: Name) -> Action {
-        if self.get_network().is_established(peer) == Some(false) {
-            self.wait_for_answer(call, socket, peer, libc::EALREADY)
+        let Some(connection) = self.get_network().connections.get_mut(&peer) else {
+            return match self.take_error(&socket) {
+                0 => {
+                    self.deny("connecting a socket again after its connection has failed", libc::ECONNREFUSED)
+                }
+                errno => Action::Fail(errno),
+            };
+        };
+        if connection.is_connecting {
+            self.wait_for_answer(call, socket, libc::EALREADY)
+        } else if std::mem::take(&mut connection.owes_connect) {
+            Action::Return(0)
         } else {
-            self.conclude_connect(&socket, peer)
+            Action::Fail(libc::EISCONN)
         }
     }
 
-    fn wait_for_answer(&mut self, call: &Call, socket: File, peer: Name, errno: i32) -> Action {
-        if !may_block(call, &socket) {
-            return Action::Fail(errno);
-        }
-        let deadline = self.compute_deadline(&socket);
-        Action::Wait(Event::Peer(Transfer { socket, peer, data: Vec::new(), written: 0 }), deadline)
-    }
-
-    fn conclude_connect(&mut self, socket: &File, peer: Name) -> Action {
-        if let Some(connection) = self.get_network().connections.get_mut(&peer) {
-            let is_owed = std::mem::take(&mut connection.owes_connect);
-            return if is_owed { Action::Return(0) } else { Action::Fail(libc::EISCONN) };
-        }
-        match self.take_error(socket) {
-            0 => self.deny("connecting a socket again after its connection has failed", libc::ECONNREFUSED),
-            errno => Action::Fail(errno),
+    fn wait_for_answer(&self, call: &Call, socket: File, errno: i32) -> Action {
+        if may_block(call, &socket) {
+            self.wait_for_transfer(socket, POLLOUT, 0)
+        } else {
+            Action::Fail(errno)
         }
     }
 
@@ -83,71 +73,31 @@ impl Supervisor {
         if read_flags(call) & libc::MSG_OOB != 0 {
             return Some(self.deny("urgent data to another node", libc::EOPNOTSUPP));
         }
-        let transfer =
-            Transfer { socket: socket.try_clone().ok()?, peer, data: read_buffers(call), written: 0 };
-        Some(self.continue_send(call, transfer, None))
+        let data = read_buffers(call);
+        Some(match self.send_bytes(socket, peer, &data) {
+            Ok(count) if count < data.len() && may_block(call, socket) => {
+                self.wait_for_transfer(socket.try_clone().ok()?, POLLOUT, count)
+            }
+            Ok(count) => Action::Return(count as i64),
+            Err(error) => {
+                self.handle_copy_error(call, socket.try_clone().ok()?, may_block(call, socket), error)
+            }
+        })
     }
 
-    /// Sends what fits, and waits for more space if the call blocks. `deadline` is None at first.
-    fn continue_send(&mut self, call: &Call, mut transfer: Transfer, deadline: Option<Time>) -> Action {
-        let Transfer { socket, peer, data, written } = &mut transfer;
-        // An empty write fails if the socket was shut down, or its connection is over.
+    /// Sends as much as fits to the machine for which `peer` stands, like a write that does not block.
+    pub(super) fn send_bytes(&mut self, socket: &File, peer: Name, data: &[u8]) -> io::Result<usize> {
         let network = self.get_network();
-        let connection = network.connections.get_mut(peer).filter(|_| names::send(socket, &[], None).is_ok());
+        // An empty write fails if the socket was shut down, or its connection is over.
+        let connection =
+            network.connections.get_mut(&peer).filter(|_| names::send(socket, &[], None).is_ok());
         let Some(connection) = connection else {
-            return match if *written > 0 { 0 } else { self.take_error(socket) } {
-                0 if *written > 0 => Action::Return(*written as i64),
-                0 | libc::EPIPE => Action::Execute, // the kernel reports the broken pipe, with its signal
-                errno => Action::Fail(errno),
-            };
+            let errno = self.take_error(socket);
+            return Err(io::Error::from_raw_os_error(if errno == 0 { libc::EPIPE } else { errno }));
         };
-        *written += connection.send(socket, &data[*written..], &mut network.output);
+        let count = connection.send(socket, data, &mut network.output);
         self.capture_segments();
-        let blocks = *written < data.len() && may_block(call, socket);
-        if blocks && deadline.is_none_or(|deadline| self.clock.now() < deadline) {
-            let deadline = deadline.unwrap_or_else(|| self.compute_deadline(socket));
-            Action::Wait(Event::Peer(transfer), deadline)
-        } else if *written > 0 || data.is_empty() {
-            Action::Return(*written as i64)
-        } else {
-            self.count_poll(call.thread);
-            Action::Fail(libc::EAGAIN)
-        }
-    }
-
-    fn compute_deadline(&self, socket: &File) -> Time {
-        self.clock.after(os::read_socket_timeout(socket, libc::SO_SNDTIMEO).unwrap_or(NEVER))
-    }
-
-    /// Continues a call that has waited for its socket to become writable.
-    pub(super) fn end_transfer(
-        &mut self,
-        call: &Call,
-        transfer: Transfer,
-        deadline: Time,
-        is_interrupted: bool,
-    ) -> io::Result<Action> {
-        let is_connect = call.number == Sysno::connect;
-        if is_connect && self.get_network().is_established(transfer.peer) != Some(false) {
-            return Ok(self.conclude_connect(&transfer.socket, transfer.peer));
-        }
-        let action = if !is_connect {
-            self.continue_send(call, transfer, Some(deadline))
-        } else if deadline <= self.clock.now() {
-            Action::Fail(libc::EINPROGRESS)
-        } else if os::is_ready(&transfer.socket, POLLOUT) {
-            Action::Fail(libc::ECONNRESET) // another thread has shut the socket down
-        } else {
-            Action::Wait(Event::Peer(transfer), deadline)
-        };
-        match action {
-            Action::Wait(Event::Peer(transfer), _) if is_interrupted => match transfer.written {
-                0 if deadline == NEVER => self.interrupt_restartably(call),
-                0 => Ok(Action::Fail(libc::EINTR)),
-                written => Ok(Action::Return(written as i64)),
-            },
-            action => Ok(action),
-        }
+        if count > 0 || data.is_empty() { Ok(count) } else { Err(io::ErrorKind::WouldBlock.into()) }
     }
 
     /// Ends a call for a pending signal, so that the kernel restarts it if the handler has `SA_RESTART`.
@@ -202,9 +152,9 @@ impl Supervisor {
             (shutdown, None) => Some(Action::Fail(libc::ENOTCONN)),
             (shutdown, Some(connection)) => {
                 // Sent now, the CLOSE precedes the RESET of a `close` that follows.
-                if second as i32 != libc::SHUT_RD {
-                    connection.send_close(&mut network.output);
-                    connection.update_filler(None, &mut network.output);
+                if connection.is_connecting || second as i32 != libc::SHUT_RD {
+                    connection.shut_down(&mut network.output);
+                    network.flush();
                     self.capture_segments();
                 }
                 None

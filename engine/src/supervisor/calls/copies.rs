@@ -144,17 +144,7 @@ impl Supervisor {
             return Ok(data.len());
         }
         if let Some(peer) = names::read_peer(output).filter(|peer| peer.is_remote()) {
-            let network = self.get_network();
-            // An empty write fails if the socket was shut down, or its connection is over.
-            let connection =
-                network.connections.get_mut(&peer).filter(|_| names::send(output, &[], None).is_ok());
-            let Some(connection) = connection else {
-                let errno = self.take_error(output);
-                return Err(io::Error::from_raw_os_error(if errno == 0 { libc::EPIPE } else { errno }));
-            };
-            let count = connection.send(output, data, &mut network.output);
-            self.capture_segments();
-            return if count > 0 { Ok(count) } else { Err(io::ErrorKind::WouldBlock.into()) };
+            return self.send_bytes(output, peer, data);
         }
         match self.check_tcp_write(output, data.len()) {
             Some(Action::Return(count)) => Ok(count as usize),

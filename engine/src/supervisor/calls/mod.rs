@@ -21,7 +21,7 @@
 //! scheduler next chooses the thread, it calls `end_wait`. That completes the call, or stores the wait again.
 
 mod batches;
-pub mod connections;
+mod connections;
 mod copies;
 mod descriptors;
 pub mod disk_errors;
@@ -207,7 +207,6 @@ impl Supervisor {
     /// Transfer      a pipe or socket to be ready for the first or the next bytes of a read or write
     /// Writer        another thread to open a named pipe
     /// Space         room in a pipe for the rest of a large write
-    /// Peer          another machine to accept a connection, or to acknowledge data
     /// Sync          the deadline, at which a simulated fsync ends
     /// Retry         a process to end, or the deadline; the thread is set up to repeat the call
     /// Descriptors   one of these files to be ready; they are the supervisor's duplicates
@@ -236,10 +235,12 @@ impl Supervisor {
                 Action::Return(done as i64)
             }
             Event::Transfer { .. } if is_interrupted => self.interrupt_transfer(&call, deadline)?,
+            Event::Transfer { .. } if has_expired && call.number == Sysno::connect => {
+                Action::Fail(libc::EINPROGRESS)
+            }
             Event::Transfer { .. } if has_expired => Action::Fail(libc::EAGAIN),
             Event::Writer { descriptor, .. } if is_interrupted => Action::Return(descriptor),
             Event::Space { file, data, written } => descriptors::continue_write(file, data, written),
-            Event::Peer(transfer) => self.end_transfer(&call, transfer, deadline, is_interrupted)?,
             Event::Sync(sync) if has_expired => Action::Return(self.disk.end_sync(sync)),
             Event::Retry if is_interrupted && self.rules.has_linux_calls => self.interrupt_retry(&call)?,
             Event::Retry if has_expired || is_interrupted => Action::Done,

@@ -143,7 +143,6 @@ impl Supervisor {
             let network = self.get_network();
             let peer = network.name_peer(&file, remote)?;
             network.sockets.insert(&file, socket);
-            network.sockets.note_connection(&file, peer);
             return self.connect_to_peer(call, file, peer);
         }
         self.connect_locally(call, &file, socket, destination)
@@ -200,7 +199,6 @@ impl Supervisor {
         let mut socket = Socket { settings: listener.settings, ..Socket::new(listener.family) };
         match names::read_peer(&file) {
             Some(name) if name.is_remote() => {
-                sockets.note_connection(&file, name);
                 (socket.own, socket.peer) = (name.peer.into(), Some(name.own.into()));
             }
             Some(name) => sockets.pair_with_client(&file, &mut socket, name),

@@ -139,6 +139,10 @@ impl Supervisor {
         while let Some((address, size)) = find_next_part(call, done) {
             let result = if is_read {
                 read_part(call, &file, address, size)
+            } else if os::is_ready(&file, 0) && is_remote(&file) {
+                break; // the connection's error is for the next call
+            } else if is_remote(&file) {
+                self.write_bytes(&file, &call.thread.read(address, size))
             } else {
                 write_without_blocking(&file, &call.thread.read(address, size))
             };

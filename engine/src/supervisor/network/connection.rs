@@ -157,7 +157,7 @@ impl Connection {
     }
 
     /// Makes the program's socket writable or not. Only the second needs that socket.
-    pub fn update_filler(&mut self, file: Option<&File>, output: &mut Vec<u8>) {
+    fn update_filler(&mut self, file: Option<&File>, output: &mut Vec<u8>) {
         if self.is_full() {
             segments::append(output, kind::FULL, self.peer, &[]);
         }
@@ -178,7 +178,7 @@ impl Connection {
     }
 
     /// Returns how many bytes a write can take now.
-    pub fn count_space(&self) -> usize {
+    fn count_space(&self) -> usize {
         if self.is_connecting { 0 } else { self.send_buffer.saturating_sub(self.count_unacknowledged()) }
     }
 
@@ -207,6 +207,15 @@ impl Connection {
         }
     }
 
+    /// Ends the program's direction, or its attempt to connect.
+    pub fn shut_down(&mut self, output: &mut Vec<u8>) {
+        self.send_close(output);
+        self.update_filler(None, output);
+        if self.is_connecting {
+            self.abort(libc::ECONNRESET);
+        }
+    }
+
     /// Handles the close of the program's socket, or the end of both directions. `events` are this end's.
     pub fn release(&mut self, events: i16, output: &mut Vec<u8>) {
         // The kernel sets an error if the program has left data unread, or has never accepted the connection.
@@ -221,7 +230,7 @@ impl Connection {
         self.remove_filler(0);
     }
 
-    /// Ends the connection with an error. `ECONNRESET` stands for whichever a RESET causes in this state.
+    /// Ends the connection with an error.
     pub fn abort(&mut self, errno: i32) {
         self.error.get_or_insert(errno);
         // The error must not wait until the program reads. So data that does not fit now is lost.
@@ -231,7 +240,6 @@ impl Connection {
     /// Returns the failure with which this end must now be closed, if any.
     pub fn find_failure(&self) -> Option<Failure> {
         let errno = match self.error.filter(|_| self.filler > 0)? {
-            libc::ECONNRESET if self.is_connecting => libc::ECONNREFUSED,
             libc::ECONNRESET if self.is_at_end => libc::EPIPE,
             errno => errno,
         };

@@ -183,7 +183,13 @@ impl Network {
                     connection.acknowledge(bytes, &mut self.output);
                 }
                 (kind::ABORT, Some(connection)) => connection.abort(data[0].into()),
-                (kind::RESET, Some(connection)) if self.has_tcp_states => connection.abort(libc::ECONNRESET),
+                (kind::RESET, Some(connection)) if self.has_tcp_states => {
+                    connection.abort(if connection.is_connecting {
+                        libc::ECONNREFUSED
+                    } else {
+                        libc::ECONNRESET
+                    });
+                }
                 (ending, Some(connection)) => connection.ending = Some(ending),
                 (kind::DATA, None) => self.send(kind::RESET, peer, &[]),
                 _ => {}

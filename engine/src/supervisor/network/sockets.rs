@@ -112,8 +112,6 @@ pub struct Sockets {
     entries: BTreeMap<u64, Socket>,
     /// The name and the inode of each socket that was bound, by port.
     ports: BTreeMap<u16, Vec<(Name, u64)>>,
-    /// The inode of the program's end of each connection to another machine, by the name of the other end.
-    connections: BTreeMap<Name, u64>,
     /// The number of names so far. It makes those of sockets with the same address differ.
     name_count: u16,
     /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
@@ -156,17 +154,6 @@ impl Sockets {
             (socket.own, socket.peer) = (client.peer.unwrap_or(socket.own), Some(client.own));
             client.partner = Some(identify(file));
         }
-    }
-
-    /// Returns the program's end of a connection to another machine, even if it has been closed. An incoming
-    /// connection has none until the program accepts it.
-    #[allow(dead_code)]
-    pub fn find_connection(&self, peer: Name) -> Option<&Socket> {
-        self.entries.get(self.connections.get(&peer)?)
-    }
-
-    pub fn note_connection(&mut self, file: &File, peer: Name) {
-        self.connections.insert(peer, identify(file));
     }
 
     /// Calls `bind` with one ephemeral port after another, until one is free. They come from a counter, and
