@@ -197,6 +197,21 @@ def test_proc_has_the_format_of_linux_and_repeats(tmp_path):
         assert set(re.findall("(?m)^.*?:", first[name])) == set(re.findall("(?m)^.*?:", real[name]))
 
 
+@pytest.mark.exhaustive
+def test_the_mounts_of_other_programs_do_not_show():
+    if subprocess.run(["unshare", "-m", "test", "-d", "/run/lock"], check=False).returncode:
+        pytest.skip("it needs root, and the folder /run/lock")
+    code = """
+import subprocess
+from simulation.test_host import supervise
+command = ["cat", "/proc/mounts", "/proc/self/mountinfo"]
+before = supervise(command, 1)
+subprocess.run(["mount", "-t", "tmpfs", "none", "/run/lock"], check=True)
+assert " /tmp " in before[0] and supervise(command, 1) == before
+"""
+    subprocess.run(["unshare", "-m", sys.executable, "-c", code], cwd=Path(__file__).parents[1], check=True)
+
+
 # The last function has the bytes of `rdrand` inside another instruction, and after its end.
 RDRAND = r"""
 #include <stdio.h>
@@ -258,12 +273,12 @@ def simulate_echo(statement, prelude="", **options):
 
 @needs_rdrand
 @pytest.mark.slow
-def test_the_first_system_call_that_differs_is_reported():
-    result = simulate_echo(
-        "reply['id'] = draw(); print('drew', reply['id'], file=sys.stderr)", GENERATED_RDRAND
-    )
+@pytest.mark.parametrize("field", ["id", "echo"])
+def test_the_first_system_call_that_differs_is_reported(field):
+    statement = f"reply['{field}'] = drawn = draw(); print('drew', drawn, file=sys.stderr)"
+    result = simulate_echo(statement, GENERATED_RDRAND, shrink=0)
     difference = result.to_json()["difference"]
-    assert result.differing == (0,)
+    assert result.failure.repeats is False if field == "echo" else result.differing == (0,)
     assert (difference["kind"], difference["node"], difference["host_file"]) == (
         "system call",
         "n0",

@@ -96,6 +96,11 @@ impl Inodes {
         self.disk_devices.contains(&device)
     }
 
+    /// Returns whether a file on this device may need another time or number.
+    pub fn covers(&self, device: u64) -> bool {
+        self.is_on_disk(device) || self.kernel_devices.contains(&device)
+    }
+
     /// Returns the times of a pipe, a socket or the like; `None` for any other file.
     pub fn find_kernel_times(&mut self, id: (u64, u64), now: Timestamp) -> Option<Times> {
         self.kernel_devices.contains(&id.0).then(|| Times::all(*self.first_looks.entry(id).or_insert(now)))
@@ -151,25 +156,32 @@ impl Inodes {
         }
     }
 
-    /// Takes note of all of the node's files, before a start.
-    ///
-    /// What the supervisor has restored after a power loss gets its last time back, so that it does not look
-    /// newer than other files.
-    pub fn take_stock(&mut self, now: Timestamp) {
+    /// Takes note of any modification of any of the node's files.
+    pub fn refresh_all(&mut self, now: Timestamp) {
+        self.visit_files(|inodes, file, _| _ = inodes.refresh(file, now));
+    }
+
+    /// Gives each file the time that it had at its last `refresh`. Otherwise what the supervisor has restored
+    /// after a power loss would look newer than all other files.
+    pub fn restore_times(&mut self) {
+        self.visit_files(|inodes, file, metadata| {
+            if let Some(times) = inodes.get(metadata) {
+                set_modified(&os::link_to(file), times.modified);
+            }
+        });
+    }
+
+    fn visit_files(&mut self, mut visit: impl FnMut(&mut Inodes, &File, &Metadata)) {
         let mut paths = self.folders.clone();
         while let Some(path) = paths.pop() {
             let Ok(file) = os::open_handle(&path, false) else { continue };
-            let Some(metadata) = file.metadata().ok().filter(|found| self.is_on_disk(found.dev())) else {
-                continue;
-            };
-            if self.is_real([metadata.mtime(), metadata.mtime_nsec()]) {
-                if let Some(times) = self.get(&metadata) {
-                    set_modified(&os::link_to(&file), times.modified);
+            if let Some(metadata) = file.metadata().ok().filter(|found| self.is_on_disk(found.dev())) {
+                visit(self, &file, &metadata);
+                if metadata.is_dir() {
+                    paths.extend(
+                        fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()),
+                    );
                 }
-            }
-            self.refresh(&file, now);
-            if metadata.is_dir() {
-                paths.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
             }
         }
     }

@@ -241,7 +241,6 @@ impl Supervisor {
     /// and names that this affects.
     pub fn lose_power(&mut self, seed: u64) -> io::Result<usize> {
         self.kill();
-        self.host.boot_id = None;
-        self.disk.lose_power(seed, &mut self.caveats.spared_files)
+        self.reboot(|machine| machine.disk.lose_power(seed, &mut machine.caveats.spared_files))
     }
 }

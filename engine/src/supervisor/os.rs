@@ -42,7 +42,7 @@ pub fn create_memory_file(name: &CStr) -> io::Result<File> {
     unsafe { own("memfd_create", libc::memfd_create(name.as_ptr(), libc::MFD_CLOEXEC)) }
 }
 
-/// Returns a descriptor that only refers to a file of any kind (`O_PATH`). Opening it has no effect on the file.
+/// Returns a descriptor that only refers to a file of any kind (`O_PATH`). Opening it has no effect.
 pub fn open_handle(path: &Path, follows_link: bool) -> io::Result<File> {
     let flags = if follows_link { libc::O_PATH } else { libc::O_PATH | libc::O_NOFOLLOW };
     File::options().read(true).custom_flags(flags).open(path)

@@ -60,6 +60,9 @@ impl Supervisor {
                 return Ok(Some(stop));
             }
         }
+        self.log_event(id, || {
+            format!("spins in a loop of {} instructions at {:#x}", cycle.len(), id.registers().rip)
+        });
         let thread = &mut self.threads[id];
         thread.spin_count += 1;
         thread.stalled_until = self.clock.after((thread.spin_count * STALL_INCREMENT).min(MAX_STALL));

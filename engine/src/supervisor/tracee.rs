@@ -176,14 +176,21 @@ impl Tracee {
 
     /// Returns the path by which the supervisor reaches what this thread calls `path`.
     ///
-    /// A relative path starts at the descriptor `folder`, which may be `AT_FDCWD`. An empty one means `folder`.
+    /// A relative path starts at the descriptor `folder`, or `AT_FDCWD`. An empty one means `folder`.
     pub fn locate(self, folder: i32, path: &Path) -> PathBuf {
         let own = PathBuf::from(format!("/proc/{}", self.0));
-        let aliases = [("/proc/self", ""), ("/proc/thread-self", ""), ("/dev/fd", "fd")];
+        let aliases = [
+            ("/proc/self", ""),
+            ("/proc/thread-self", ""),
+            ("/dev/fd", "fd"),
+            ("/dev/stdin", "fd/0"),
+            ("/dev/stdout", "fd/1"),
+            ("/dev/stderr", "fd/2"),
+        ];
         if let Some((rest, place)) =
             aliases.iter().find_map(|(alias, place)| Some((path.strip_prefix(alias).ok()?, place)))
         {
-            return own.join(place).join(rest);
+            return own.join(place).components().chain(rest.components()).collect();
         }
         let start =
             own.join(if folder == libc::AT_FDCWD { "cwd".to_owned() } else { format!("fd/{folder}") });

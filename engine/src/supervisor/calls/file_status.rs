@@ -61,6 +61,12 @@ impl Supervisor {
             Sysno::newfstatat => (first, second, fourth, third),
             _ => (first, second, third, fifth),
         };
+        // Most calls are for the host's files, such as an interpreter's modules, and need no second stop.
+        let target = Target::at(call, folder, path, flags);
+        let found = if target.follows { target.path.metadata() } else { target.path.symlink_metadata() };
+        if !found.is_ok_and(|found| self.inodes.covers(found.dev())) {
+            return Ok(Action::Execute);
+        }
         if self.execute(call)? < 0 {
             return Ok(Action::Done);
         }
@@ -73,7 +79,7 @@ impl Supervisor {
             times
         } else if self.inodes.is_on_disk(id.0) {
             let is_same = |file: &File| file.metadata().is_ok_and(|found| identify(&found) == id);
-            let file = Target::at(call, folder, path, flags).open().filter(is_same);
+            let file = target.open().filter(is_same);
             match file.and_then(|file| self.inodes.refresh(&file, now)) {
                 Some(times) => *times,
                 None if self.is_isolated => Times::all(now),
@@ -231,8 +237,8 @@ fn read_given_times(call: &Call) -> Option<[Given; 2]> {
     })
 }
 
-// A `struct stat` begins with the device and the inode. `libc` defines `struct statx` only for glibc, so these
-// are the offsets of its inode, its four times and the two halves of its device.
+// A `struct stat` begins with the device and the inode. `libc` defines `struct statx` only for glibc, so
+// these are the offsets of its inode, its four times and the two halves of its device.
 const STATX_INODE: u64 = 32;
 const STATX_TIMES: u64 = 64;
 const STATX_DEVICE: u64 = 136;

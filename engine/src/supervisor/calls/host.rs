@@ -36,7 +36,19 @@ impl Supervisor {
     pub(in crate::supervisor) fn prepare_host(&mut self) {
         self.host.start_uptime = self.clock.read(libc::CLOCK_BOOTTIME);
         self.host.replaced_files.clear();
-        self.inodes.take_stock(self.read_timestamp());
+        self.inodes.refresh_all(self.read_timestamp());
+    }
+
+    /// Lets `lose_data` change the files as a power loss does, without any effect on their times.
+    pub(in crate::supervisor) fn reboot<T>(&mut self, lose_data: impl FnOnce(&mut Supervisor) -> T) -> T {
+        if !self.rules.hides_host {
+            return lose_data(self);
+        }
+        self.host.boot_id = None;
+        self.inodes.refresh_all(self.read_timestamp());
+        let result = lose_data(self);
+        self.inodes.restore_times();
+        result
     }
 
     /// Handles the calls that would show the host's state, and has all others handled by `dispatch`.

@@ -20,6 +20,8 @@ const CLOCK_TICK: Time = 10 * MILLISECOND;
 /// The memory that every process seems to use, unless its address space is smaller.
 const RESIDENT_KIB: i64 = 64 << 10;
 const PAGE_KIB: i64 = 4;
+/// The folders in which mounts come and go.
+const TRANSIENT_MOUNTS: [&str; 4] = ["/run", "/var/lib/containers", "/var/lib/docker", "/var/lib/kubelet"];
 
 impl Supervisor {
     /// Returns what the thread `reader` finds in a file; `None` if that is the kernel's own text.
@@ -38,7 +40,10 @@ impl Supervisor {
                     "maps" | "smaps" | "smaps_rollup" => {
                         map_lines(&read()?, |line| self.rewrite_mapping(line))
                     }
-                    "mountinfo" => self.rewrite_mounts(&read()?),
+                    "mountinfo" if self.is_isolated => {
+                        self.rewrite_mounts(&omit_transient_mounts(&read()?, 4))
+                    }
+                    "mounts" if self.is_isolated => omit_transient_mounts(&read()?, 1),
                     "schedstat" => format!("{} 0 0\n", self.clock.now()),
                     "io" | "sched" | "oom_score" => zero_counters(&read()?),
                     "numa_maps" => String::new(),
@@ -158,6 +163,25 @@ impl Supervisor {
     }
 }
 
+/// Leaves out the mounts that other programs of the host add and remove, such as those of containers.
+///
+/// `column` is the index of the mount point in each line. A mount is also left out if a later one hides it,
+/// as the node's /tmp hides all in the host's.
+fn omit_transient_mounts(text: &str, column: usize) -> String {
+    let points: Vec<&Path> =
+        text.lines().map(|line| Path::new(line.split(' ').nth(column).unwrap_or(""))).collect();
+    let is_kept = |index: &usize| {
+        let (point, later) = (points[*index], &points[index + 1..]);
+        let is_hidden = later.iter().any(|other| other.parent().is_some() && point.starts_with(other));
+        !is_hidden
+            && !TRANSIENT_MOUNTS
+                .iter()
+                .any(|folder| point.parent().is_some_and(|parent| parent.starts_with(folder)))
+    };
+    let lines: Vec<&str> = text.lines().collect();
+    (0..lines.len()).filter(is_kept).map(|index| format!("{}\n", lines[index])).collect()
+}
+
 fn parse_device(text: &str, radix: u32) -> Option<u64> {
     let (major, minor) = text.split_once(':')?;
     Some(libc::makedev(u32::from_str_radix(major, radix).ok()?, u32::from_str_radix(minor, radix).ok()?))
@@ -199,7 +223,7 @@ fn rewrite_status(text: &str, state: &str) -> String {
             "VmHWM" | "VmRSS" | "RssAnon" => format!("{:8} kB", RESIDENT_KIB.min(size?)),
             "RssFile" | "RssShmem" | "VmPTE" | "VmSwap" => format!("{:8} kB", 0),
             "TracerPid" | "voluntary_ctxt_switches" | "nonvoluntary_ctxt_switches" => "0".to_owned(),
-            "SigQ" => format!("0/{}", value.split_once('/')?.1), // it counts the signals of all of a user's processes
+            "SigQ" => format!("0/{}", value.split_once('/')?.1), // it counts for all of a user's processes
             "Cpus_allowed" => format!("{:x}", (1 << CORE_COUNT) - 1),
             "Cpus_allowed_list" => format!("0-{}", CORE_COUNT - 1),
             _ => return None,

@@ -2,9 +2,12 @@
 //!
 //! An instruction has prefixes, an opcode, an optional *ModRM* operand, and an optional immediate value.
 
+const PREFIXES: [u8; 11] = [0x26, 0x2e, 0x36, 0x3e, 0x64, 0x65, 0x66, 0x67, 0xf0, 0xf2, 0xf3];
+const REX_PREFIXES: std::ops::Range<u8> = 0x40..0x50;
+
 /// Returns the length of the first instruction; `None` if it is invalid, unknown or cut off.
 pub fn measure(code: &[u8]) -> Option<usize> {
-    let is_prefix = |byte: &&u8| matches!(**byte, 0x26 | 0x2e | 0x36 | 0x3e | 0x40..=0x4f | 0x64..=0x67 | 0xf0 | 0xf2 | 0xf3);
+    let is_prefix = |byte: &&u8| PREFIXES.contains(byte) || REX_PREFIXES.contains(*byte);
     let (prefixes, rest) = code.split_at(code.iter().take_while(is_prefix).count());
     // The longer opcodes are in numbered maps. 0xc5 and 0xc4 begin a VEX prefix, and 0x62 an EVEX prefix.
     let (opcode_size, (has_modrm, immediate_size)) = match *rest {

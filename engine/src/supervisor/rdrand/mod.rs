@@ -1,7 +1,7 @@
 //! Makes the instructions `rdrand` and `rdseed` return seeded numbers. C++'s `std::random_device` uses them.
 //!
-//! They cannot be set to fault, and only some processors let `cpuid` hide them. So when a program or a library
-//! is mapped, `search` finds them in its file, and one byte of each is changed in the program's memory:
+//! They cannot be set to fault, and only some processors let `cpuid` hide them. So when a program or a
+//! library is mapped, `search` finds them in its file, and one byte of each is changed in memory:
 //!
 //! ```text
 //! 48 0f c7 f0   rdrand rax

@@ -1,8 +1,8 @@
 //! Finds the instructions `rdrand` and `rdseed` in an ELF file.
 //!
-//! Their bytes also occur in data and inside other instructions, which a patch would damage. So a match counts
-//! only if the file's unwind table has a function around it, all of that function can be decoded, and one of
-//! its instructions has the match as its opcode.
+//! Their bytes also occur in data and inside other instructions, which a patch would damage. So a match
+//! counts only if the file's unwind table has a function around it, all of that function can be decoded, and
+//! one of its instructions has the match as its opcode.
 
 use std::fs::File;
 use std::io::{self, Write};

@@ -18,6 +18,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -37,6 +38,7 @@ from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.cluster import run_on_cluster
+from dscheck.simulation.search.differences import compare_runs
 from dscheck.simulation.search.folder import check_new_folder, save_run
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_keywords
 from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
@@ -236,8 +238,16 @@ class _Search:
                 # The nodes take turns anyway, so the process stays on one core.
                 with self._runner.pinned():
                     self._shrinker.run(self._request.shrink)
+                    if self._shrinker.difference:
+                        self._compare_calls(self._shrinker, run.settings)
             except DscheckError as error:  # such as a user's workload that depends on an earlier call
                 self._shrink_error = str(error)
+
+    def _compare_calls(self, shrinker: Shrinker, settings: Settings) -> None:
+        """Run a failure that did not repeat twice more, since its runs had no logs of their system calls."""
+        with self._runner.logging_calls(), suppress(LimitReached):
+            first, second = (self._attempt(settings, shrinker.best.run.plan).run for _ in range(2))
+            shrinker.difference = compare_runs(first, second) or shrinker.difference
 
     def _check_again(self, run: Run) -> Trial:
         """Check a run again in this process, since the details of a worker's check cannot be pickled.
@@ -283,7 +293,7 @@ class _Search:
         return replace(
             result,
             failure=failure,
-            difference=result.difference or (shrinker.difference if self._runner.host.is_virtual else None),
+            difference=result.difference or shrinker.difference,
             account=result.account + Account(warnings=tuple(self._list_warnings(shrinker))),
         )
 
