@@ -96,7 +96,8 @@ packages() {
 # For the tests of `pytest --ci`: a browser, two databases, network namespaces, and the language of the docs' adapters.
 CI_PACKAGES=(chromium=chromium postgresql redis-server iproute2 go=golang-go)
 # They also run some of CPython's own tests, which Debian packages apart.
-python3 -c 'import test.test_select' 2>/dev/null || CI_PACKAGES+=(libpython3-testsuite)
+python3 -c 'import test.test_select' 2>/dev/null ||
+    CI_PACKAGES+=("$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')")
 
 # -- checks
 

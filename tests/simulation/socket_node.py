@@ -42,7 +42,13 @@ def use_sockets():
         with socket.create_connection((address, ECHO_PORT)) as connection:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             connection.sendmsg([large[:10], large[10:20]])
-            connection.sendall(large[20:])
+            read_end, write_end = os.pipe()
+            os.write(write_end, large[20:30])
+            os.splice(read_end, connection.fileno(), 10)
+            copy = os.memfd_create("copy")
+            os.write(copy, large)
+            os.sendfile(connection.fileno(), copy, 30, 600_000 - 30)
+            connection.sendall(large[600_000:])
             connection.shutdown(socket.SHUT_WR)
             ends = [connection.getsockname()[0], *connection.getpeername()]
             found[name] = [*ends, connection.makefile("rb").read() == large]

@@ -81,7 +81,7 @@ for client in [socket(), socket()]: client.setblocking(False); client.connect_ex
 @pytest.mark.slow
 def test_a_sample_of_the_tests_of_cpython_passes() -> None:
     if not (importlib.util.find_spec("test") and importlib.util.find_spec("test.test_socket")):
-        pytest.skip("this Python lacks its own tests; Debian has them in libpython3-testsuite")
+        pytest.skip("this Python lacks its own tests, which Debian packages apart")
     if subprocess.run(["sh", "-c", "unshare --map-root-user --net true"], check=False).returncode:
         pytest.skip("there are no user namespaces")
     sample = r"\.(BasicTCPTest|CreateServer\w*|RecvmsgRFC3542AncillaryUDP6Test|ContextManagersTest)\."
