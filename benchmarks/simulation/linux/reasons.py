@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-REASONS: Final[dict[str, tuple[str, ...]]] = {}
+REASONS: Final[dict[str, tuple[str, ...]]] = {
+    "multipath TCP falls back to plain TCP": ("TestMultiPathTCP",),
+}
 """The tests for each reason, by the ends of their names."""
 
 

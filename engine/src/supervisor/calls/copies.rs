@@ -44,6 +44,9 @@ impl Supervisor {
         if !is_valid || has_wrong_mode || size == 0 {
             return Ok(Action::Execute); // it returns at once
         }
+        if input_type.is_char_device() {
+            return Ok(self.withhold("sendfile or splice from a device", libc::EINVAL)); // random bytes need `read`
+        }
         if is_internet_socket(&output) {
             return Ok(self.deny("sendfile or splice to a UDP socket", libc::EINVAL));
         }
@@ -70,16 +73,15 @@ impl Supervisor {
         }
         if metadata.is_file() {
             self.note_copy(call, target);
-            let result = self.execute_without_blocking(call, &input)?;
-            if result > 0 {
+            if self.execute_without_blocking(call, &input)? > 0 {
                 self.note_change(&output);
             }
-            return Ok(Action::Return(result));
+            return Ok(Action::Done);
         }
         if !os::is_ready(&output, POLLOUT) {
             return Ok(self.wait_or_fail(call, output, POLLOUT, may_block));
         }
-        without_blocking(&input, || self.execute_without_blocking(call, &output)).map(Action::Return)
+        without_blocking(&input, || self.execute_without_blocking(call, &output)).map(|_| Action::Done)
     }
 
     /// Begins or continues a `sendfile` from a regular file, of which `done` bytes have been sent.

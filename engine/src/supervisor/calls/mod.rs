@@ -234,7 +234,9 @@ impl Supervisor {
             Event::Transfer { done: done @ 1.., .. } if has_expired || is_interrupted => {
                 Action::Return(done as i64)
             }
-            Event::Transfer { .. } if is_interrupted => self.interrupt_transfer(&call, deadline)?,
+            Event::Transfer { file, events, .. } if is_interrupted => {
+                self.interrupt_transfer(&call, file, events, deadline)?
+            }
             Event::Transfer { .. } if has_expired && call.number == Sysno::connect => {
                 Action::Fail(libc::EINPROGRESS)
             }

@@ -19,6 +19,8 @@ use crate::supervisor::thread::Call;
 /// The options of `SOL_SOCKET` that are also set on the Unix socket, where they have the same effect.
 const SHARED_OPTIONS: [i32; 5] =
     [libc::SO_RCVTIMEO, libc::SO_SNDTIMEO, libc::SO_SNDBUF, libc::SO_OOBINLINE, libc::SO_PEEK_OFF];
+/// These replace the rules of iptables, arptables and ebtables. Their values hold pointers.
+const FIREWALL_OPTIONS: [i32; 4] = [64, 96, 128, 129];
 /// No option has a longer value.
 const MAX_VALUE_SIZE: usize = 4096;
 // The first field of `TCP_INFO`.
@@ -46,6 +48,9 @@ impl Supervisor {
             (SOL_SOCKET, libc::SO_ATTACH_FILTER | libc::SO_ATTACH_BPF)
             | (SOL_SOCKET, libc::SO_ATTACH_REUSEPORT_CBPF | libc::SO_ATTACH_REUSEPORT_EBPF) => {
                 return Ok(self.deny("a BPF program on a TCP socket", libc::ENOPROTOOPT));
+            }
+            (libc::IPPROTO_IP | libc::IPPROTO_IPV6, option) if FIREWALL_OPTIONS.contains(&option) => {
+                return Ok(self.withhold("setting the firewall", libc::EPERM));
             }
             _ => {}
         }

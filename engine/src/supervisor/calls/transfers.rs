@@ -92,7 +92,8 @@ impl Supervisor {
             // The receiver of a datagram has too many.
             _ if may_block && result == -i64::from(libc::EAGAIN) => self.retry_later(call),
             Ok(count @ 1..) if may_block && count < size => self.wait_for_transfer(file, POLLOUT, count),
-            _ => Action::Return(result),
+            _ if has_destination => Action::Return(result), // this restores its arguments
+            _ => Action::Done,
         })
     }
 
@@ -158,7 +159,16 @@ impl Supervisor {
     }
 
     /// Ends a call that a signal has interrupted before its first byte.
-    pub(super) fn interrupt_transfer(&mut self, call: &Call, deadline: Time) -> io::Result<Action> {
+    pub(super) fn interrupt_transfer(
+        &mut self,
+        call: &Call,
+        file: File,
+        events: i16,
+        deadline: Time,
+    ) -> io::Result<Action> {
+        if events == POLLIN || !is_remote(&file) {
+            return Ok(Action::Execute); // it returns at once, and the kernel knows whether to restart it
+        }
         if deadline == NEVER { self.interrupt_restartably(call) } else { Ok(Action::Fail(libc::EINTR)) }
     }
 

@@ -82,6 +82,7 @@ fn read_address(
     decode(&bytes)
 }
 
+/// The value must hold no pointer into another process.
 pub fn set_option(socket: &File, level: i32, option: i32, value: &[u8]) -> io::Result<()> {
     let (descriptor, size) = (socket.as_raw_fd(), value.len() as u32);
     // SAFETY: the pointer is to that many bytes, which the kernel only reads.
