@@ -11,8 +11,10 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::descriptors::{read_buffers, read_flags};
+use super::sockets::fail;
 use super::transfers::{count_queued, may_block};
 use crate::supervisor::network::names::{self, Name};
+use crate::supervisor::network::sockets::Socket;
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
@@ -29,22 +31,29 @@ impl Supervisor {
     }
 
     /// Handles a `connect` of a socket that has called it before, or that has waited for the answer.
-    pub(super) fn repeat_connect(&mut self, call: &Call, socket: File, peer: Name) -> Action {
-        let Some(connection) = self.get_network().connections.get_mut(&peer) else {
-            return match self.take_error(&socket) {
-                0 => {
-                    self.deny("connecting a socket again after its connection has failed", libc::ECONNREFUSED)
-                }
-                errno => Action::Fail(errno),
-            };
+    pub(super) fn repeat_connect(
+        &mut self,
+        call: &Call,
+        socket: File,
+        entry: Socket,
+        peer: Name,
+    ) -> io::Result<Action> {
+        let network = self.get_network();
+        let Some(connection) = network.connections.get_mut(&peer) else {
+            if entry.may_reconnect {
+                return self.reconnect(call, socket, entry);
+            }
+            let has_failed = network.failures.get(&peer).is_some_and(|failure| failure.ends_connect);
+            let errno = if has_failed { self.take_error(&socket) } else { 0 };
+            return Ok(Action::Fail(if errno == 0 { libc::EISCONN } else { errno }));
         };
-        if connection.is_connecting {
+        Ok(if connection.is_connecting {
             self.wait_for_answer(call, socket, libc::EALREADY)
         } else if std::mem::take(&mut connection.owes_connect) {
             Action::Return(0)
         } else {
             Action::Fail(libc::EISCONN)
-        }
+        })
     }
 
     fn wait_for_answer(&self, call: &Call, socket: File, errno: i32) -> Action {
@@ -119,8 +128,11 @@ impl Supervisor {
             0 => 0,
             _ if !self.rules.has_tcp_states => libc::ECONNREFUSED,
             errno => {
-                let failure =
-                    names::read_peer(socket).and_then(|peer| self.get_network().failures.remove(&peer));
+                let network = self.get_network();
+                let failure = names::read_peer(socket).and_then(|peer| network.failures.remove(&peer));
+                if let (Some(failure), Some(entry)) = (failure, network.sockets.get_mut(socket)) {
+                    entry.may_reconnect = failure.ends_connect;
+                }
                 failure.map_or(errno, |failure| failure.errno)
             }
         }
@@ -130,8 +142,11 @@ impl Supervisor {
     pub(super) fn preempt_kernel(&mut self, call: &Call) -> Option<Action> {
         use Sysno::*;
         let [descriptor, second, third, ..] = call.arguments;
+        let waits_for_all = read_flags(call) & libc::MSG_WAITALL != 0 && call.number != recvmmsg;
         let may_differ = match call.number {
-            read | readv | recvfrom | recvmsg | recvmmsg => !self.get_network().failures.is_empty(),
+            read | readv | recvfrom | recvmsg | recvmmsg => {
+                waits_for_all || !self.get_network().failures.is_empty()
+            }
             ioctl => second as u32 == libc::TIOCOUTQ as u32,
             shutdown => matches!(second as i32, libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR),
             _ => false,
@@ -159,11 +174,15 @@ impl Supervisor {
                 }
                 None
             }
+            _ if !os::is_ready(&file, 0) => None, // the connection is not over
+            // With `MSG_WAITALL`, the kernel would return the data, and drop the error that follows it.
+            _ if count_queued(&file, libc::FIONREAD) > 0 => waits_for_all.then(|| {
+                let (index, flags) =
+                    (if call.number == recvmsg { 2 } else { 3 }, read_flags(call) & !libc::MSG_WAITALL);
+                self.execute(&call.with_argument(index, flags as u64)).map_or_else(fail, Action::Return)
+            }),
             _ => {
                 let failure = *network.failures.get(&peer)?;
-                if !os::is_ready(&file, 0) || count_queued(&file, libc::FIONREAD) > 0 {
-                    return None;
-                }
                 match if failure.follows_close { 0 } else { self.take_error(&file) } {
                     0 => Some(Action::Return(0)),
                     errno => Some(Action::Fail(errno)),

@@ -39,6 +39,7 @@ mod local_tcp;
 mod log;
 mod proc_files;
 mod proc_text;
+mod reconnection;
 mod signals;
 mod socket_options;
 mod sockets;

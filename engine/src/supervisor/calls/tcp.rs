@@ -117,7 +117,7 @@ impl Supervisor {
             return Ok(self.deny("disconnecting a TCP socket with AF_UNSPEC", libc::EINVAL));
         }
         match names::read_peer(&file) {
-            Some(peer) if peer.is_remote() => return Ok(self.repeat_connect(call, file, peer)),
+            Some(peer) if peer.is_remote() => return self.repeat_connect(call, file, socket, peer),
             None if !socket.is_listening => {}
             _ => return Ok(Action::Fail(libc::EISCONN)),
         }

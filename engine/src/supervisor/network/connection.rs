@@ -32,6 +32,8 @@ pub struct Failure {
     pub errno: i32,
     /// Whether the end of the stream came first. Reads then return that, and not the error.
     pub follows_close: bool,
+    /// Whether it is the result of the program's `connect`.
+    pub ends_connect: bool,
 }
 
 pub struct Connection {
@@ -243,7 +245,7 @@ impl Connection {
             libc::ECONNRESET if self.is_at_end => libc::EPIPE,
             errno => errno,
         };
-        Some(Failure { errno, follows_close: self.is_at_end })
+        Some(Failure { errno, follows_close: self.is_at_end, ends_connect: self.owes_connect })
     }
 
     /// Passes on what has arrived. Returns false at the `RESET` of earlier rules.

@@ -48,7 +48,7 @@ pub struct Network {
     /// See `Rules`.
     pub has_tcp_states: bool,
     pub connections: BTreeMap<Name, Connection>,
-    /// The errors that the program has yet to get, other than the `ECONNRESET` that its socket has anyway.
+    /// The errors that the program has yet to get. A plain `ECONNRESET` needs no entry.
     pub failures: BTreeMap<Name, Failure>,
     /// The sockets from which the datagrams of other machines come.
     datagram_sources: BTreeMap<Name, File>,
@@ -233,7 +233,7 @@ impl Network {
         self.connections.retain(|peer, connection| {
             let is_open = connection.flush();
             if let Some(failure) = connection.find_failure() {
-                if failure.errno != libc::ECONNRESET {
+                if failure.errno != libc::ECONNRESET || failure.ends_connect {
                     self.failures.insert(*peer, failure);
                 }
                 return false;

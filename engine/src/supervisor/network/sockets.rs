@@ -13,7 +13,7 @@ use std::os::unix::fs::MetadataExt;
 use super::internet;
 use super::names::{self, Name};
 
-const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
+pub const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
 
 /// The arguments of a successful `setsockopt`.
 #[derive(Clone)]
@@ -32,6 +32,8 @@ pub struct Socket {
     pub is_listening: bool,
     /// Whether it has been shut down for writing, or its connection has been reset.
     pub has_stopped_writing: bool,
+    /// Whether its `connect` to another machine has failed, and the program has got the error.
+    pub may_reconnect: bool,
     /// The inode of the other end of a connection within the machine, once that is accepted.
     pub partner: Option<u64>,
     /// The latest of each option, in the order in which they were set.
@@ -47,6 +49,7 @@ impl Socket {
             peer: None,
             is_listening: false,
             has_stopped_writing: false,
+            may_reconnect: false,
             partner: None,
             settings: Vec::new(),
         }
