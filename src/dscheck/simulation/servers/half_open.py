@@ -5,7 +5,7 @@ about that, it never converges. But a correct replica may rely on a timer that i
 
 * Keep-alive probes after 2 hours by default. These probes are sent at the start of the recovery phase.
 * The program's own timeouts are unknown, and waiting for them would slow down most runs with `power`. So a
-  run is repeated with such a wait only if it has failed in a way that a late replica may explain.
+  run is repeated with such a wait only if it has not recovered, or if a late replica may explain its failure.
 """
 
 from __future__ import annotations

@@ -192,7 +192,8 @@ class ServerSetup(Setup):
             run = execute_on_servers(
                 host, self.system, self.workload(), self.settings, plan, half_open, deadline
             )
-            if half_open.have_remained and not run.failure and may_be_late(self.check(run, CHECK_SECONDS)):
+            is_suspect = half_open.have_remained and not (run.failure or run.limit)
+            if is_suspect and (run.recovery_doubts or may_be_late(self.check(run, CHECK_SECONDS))):
                 half_open = HalfOpenConnections(waits=True)
                 run = execute_on_servers(
                     host, self.system, self.workload(), self.settings, plan, half_open, deadline
