@@ -22,8 +22,9 @@ class Link:
 
     def __init__(self, fault: str, probability: float) -> None:
         self.events, self.arrived = EventQueue(is_virtual=True, deadline=None), list[int]()
+        self.urgent: list[Segment] = []
         self.network = Network(Settings(), 0, self.events, lambda packet: self.transport.receive(packet))
-        self.transport = Transport(self.network, self.events, self.deliver, lambda *_, **__: None)
+        self.transport = Transport(self.network, self.events, self.deliver, self.notify)
         self.transport.send("n0", "n1", Segment(Kind.CONNECT, SOURCE, DESTINATION))
         self.events.advance(SECOND)
         self.faults = self.network.get_link("n0", "n1").faults
@@ -34,6 +35,10 @@ class Link:
         self.arrived += segment.data[:1]
         if segment.kind is Kind.CONNECT:
             self.transport.send("n1", "n0", Segment(Kind.ACCEPT, DESTINATION, SOURCE))
+
+    def notify(self, segment: Segment, *, is_urgent: bool) -> None:
+        if is_urgent:
+            self.urgent.append(segment)
 
     def send(self, kind: Kind, count: int) -> None:
         for number in range(count):
@@ -57,6 +62,15 @@ def test_partition_stalls_a_connection_and_costs_few_messages() -> None:
     link.faults.clear()
     link.events.advance(SECOND)
     assert link.arrived == list(range(30))
+
+
+def test_full_sender_is_woken_although_its_acknowledgement_was_queued_before() -> None:
+    link = Link("drop", 0.0)
+    link.transport.send("n0", "n1", Segment(Kind.DATA, SOURCE, DESTINATION, bytes(5000)))
+    link.events.advance(SECOND)
+    assert link.urgent == []
+    link.transport.send("n0", "n1", Segment(Kind.FULL, SOURCE, DESTINATION, bytes(8)))
+    assert link.urgent == [Segment(Kind.ACK, DESTINATION, SOURCE, (5000).to_bytes(8))]
 
 
 def test_segments_survive_encoding_and_any_bytes_make_a_json_line() -> None:

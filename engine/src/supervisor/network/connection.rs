@@ -161,7 +161,7 @@ impl Connection {
     /// Makes the program's socket writable or not. Only the second needs that socket.
     fn update_filler(&mut self, file: Option<&File>, output: &mut Vec<u8>) {
         if self.is_full() {
-            segments::append(output, kind::FULL, self.peer, &[]);
+            segments::append(output, kind::FULL, self.peer, &self.acknowledged_bytes.to_be_bytes());
         }
         if !self.is_full() && !self.is_connecting {
             self.remove_filler(1);

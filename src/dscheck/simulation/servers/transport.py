@@ -173,7 +173,7 @@ class Transport:
                 end.timers = _Timers(*_TIMERS.unpack(notice.data))
                 self._schedule_probe(end, self._events.now)
             case Kind.FULL:
-                end.is_full = True
+                end.is_full, end.reported_bytes = True, int.from_bytes(notice.data)
                 self._report_acknowledged(end)
             case Kind.ZERO_WINDOW | Kind.WINDOW_UPDATE:
                 end.has_zero_window = notice.kind is Kind.ZERO_WINDOW
@@ -293,6 +293,7 @@ class Transport:
             while queue and queue[0].number < delivered:
                 end.acknowledged_bytes += queue.popleft().size
             end.last_progress = end.last_heard = self._events.now
+            end.unanswered_probes = 0
             self._report_acknowledged(end)
         if end.has_sent_close and end.has_received_close and not queue and self._is_listed(end):
             # It is not gone: like a socket in TIME_WAIT, it still acknowledges.
