@@ -38,8 +38,7 @@ def test_same_replica_converges_after_a_kill() -> None:
     assert simulate("never", "kill:leader").verdict is Verdict.HOLDS
 
 
-@pytest.mark.sampled(ci=2)
-@pytest.mark.parametrize("mode", ["timeout", "keep-alive"])
+@pytest.mark.parametrize("mode", ["keep-alive", pytest.param("timeout", marks=pytest.mark.exhaustive)])
 def test_replica_whose_timer_outlasts_the_run_converges(mode: str) -> None:
     result = simulate(mode)
     assert result.verdict is Verdict.HOLDS

@@ -51,7 +51,7 @@ class Kind(IntEnum):
     TIMERS = 8
     """The program has set options of the connection's timers, which are the data."""
     FULL = 9
-    """The send buffer is full, so the next ACK is urgent. The data is that of the last ACK that it has read."""
+    """The send buffer is full, so the next ACK is urgent. The data is that of the last ACK."""
     ZERO_WINDOW = 10
     """The receive buffer is full."""
     WINDOW_UPDATE = 11

@@ -335,7 +335,9 @@ class Transport:
         timers = end.timers
         user_limit = RETRANSMISSION_TIME + timers.user_timeout * MILLISECOND
         if end.is_connecting:
-            intervals = (min(2**retry, _MAX_SYN_INTERVAL_SECONDS) for retry in range(timers.syn_retries + 1))
+            intervals = (
+                min(1 << retry, _MAX_SYN_INTERVAL_SECONDS) for retry in range(timers.syn_retries + 1)
+            )
             limit = sum(intervals) * SECOND
             return min(limit, user_limit) if timers.user_timeout else limit
         if timers.user_timeout:
