@@ -6,6 +6,7 @@ from itertools import count, groupby
 
 import pytest
 
+from dscheck import Verdict, simulate
 from dscheck.harness.revisions import find_rules
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost
@@ -279,3 +280,21 @@ def test_sqlite_keeps_its_commits_only_with_safe_settings(pragma, is_safe):
 
     with open_host(python(SQLITE.format(pragma))) as host:
         assert keeps_commits(host.create_machine()) == is_safe
+
+
+def test_a_pass_names_the_files_that_the_model_has_spared():
+    code = """
+import json
+direct, page = os.open("direct", os.O_RDWR | os.O_CREAT | os.O_DIRECT), mmap.mmap(-1, 4096)
+flushed = os.open("flushed", os.O_RDWR | os.O_CREAT | os.O_DIRECT)
+os.write(direct, page); os.write(flushed, page); os.fsync(flushed)
+for message in map(json.loads, sys.stdin):
+    body = message["body"]
+    body |= {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}))
+"""
+    result = simulate("echo", python(code), nodes=1, faults=["power"], runs=1, seconds=1, workers=1)
+    assert result.verdict is Verdict.HOLDS
+    assert result.account.warnings == (
+        "a real disk might have lost more of direct: a write with O_DIRECT counts as synced",
+    )

@@ -67,7 +67,11 @@ impl Supervisor {
         let Ok(count) = u64::try_from(self.execute(call)?) else { return Ok(Action::Done) };
         let mut action = Action::Done;
         if matches!(call.number, Sysno::ftruncate | Sysno::fallocate) {
-            self.disk.note_resize(&os::link_to(&file), &file.metadata()?);
+            if call.number == Sysno::ftruncate || call.arguments[1] as i32 & !libc::FALLOC_FL_KEEP_SIZE == 0 {
+                self.disk.note_resize(&os::link_to(&file), &file.metadata()?);
+            } else {
+                self.disk.note_new_layout(&os::link_to(&file), &file.metadata()?);
+            }
             if flags & libc::O_DSYNC != 0 {
                 self.disk.record_irreversible();
             }

@@ -68,10 +68,11 @@ impl Content {
         self.blocks.range(indices).map(|(&index, data)| (index, data))
     }
 
-    /// Appends zeros if the content is shorter than `length`.
-    pub fn extend_to(&mut self, length: u64) {
-        let last = self.length / BLOCK;
-        self.length = self.length.max(length);
+    /// Cuts the content, or appends zeros.
+    pub fn set_length(&mut self, length: u64) {
+        let last = self.length.min(length) / BLOCK;
+        self.length = length;
+        self.blocks.split_off(&length.div_ceil(BLOCK));
         self.fit_block(last);
     }
 

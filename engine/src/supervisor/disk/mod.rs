@@ -71,8 +71,7 @@ pub enum Change {
         to: PathBuf,
         replaced: Option<Box<ReplacedFile>>,
     },
-    /// A change of a file's length or allocated space, with the file's content just after it. Committing the
-    /// entry makes that content durable, including the data that was written before.
+    /// A change of a file's length or allocated space, with the content that is durable once it is committed.
     Resize(Snapshot),
 }
 
@@ -213,13 +212,26 @@ impl Disk {
         !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
     }
 
-    /// Adds a change of a file's length to the journal, with the content that the file has now.
+    /// Adds a change of a file's length to the journal.
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
+        self.record_resize(
+            path,
+            metadata,
+            if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout },
+        );
+    }
+
+    /// Adds a change that may remove or move a file's blocks to the journal.
+    pub fn note_new_layout(&mut self, path: &Path, metadata: &Metadata) {
+        self.record_resize(path, metadata, Scope::Layout);
+    }
+
+    fn record_resize(&mut self, path: &Path, metadata: &Metadata, scope: Scope) {
         self.note_change(metadata, |versions| versions.has_unknown_change = true);
         if !self.rules.journals_names || self.write_through.contains(&identify(metadata)) {
             return;
         }
-        match self.take_snapshot(path, Scope::Resize) {
+        match self.take_snapshot(path, scope) {
             Ok(Some(snapshot)) => self.record(Change::Resize(snapshot)),
             Ok(None) => {}
             Err(_) => self.set_write_through(metadata, UNREADABLE),

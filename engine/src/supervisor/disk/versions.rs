@@ -122,11 +122,19 @@ impl Versions {
         let mut content = Content::clone(&self.submitted);
         for (index, _) in present.list_blocks(to_blocks(bytes)) {
             if !self.failed.contains_key(&index) {
-                content.extend_to(present.length.min((index + 1) * BLOCK));
+                content.set_length(content.length.max(present.length.min((index + 1) * BLOCK)));
                 content.copy_block(&present, index);
             }
         }
         Ok(Rc::new(content))
+    }
+
+    /// Returns what the disk holds once the file's present length is recorded. As in XFS, appended blocks are
+    /// written back first, but overwritten ones are not.
+    fn record_length(&mut self, file: &File) -> io::Result<Rc<Content>> {
+        let mut content = self.write_back(file, &(self.submitted.length..u64::MAX))?;
+        Rc::make_mut(&mut content).set_length(self.latest.length);
+        Ok(content)
     }
 
     /// Returns the present content with its length and its holes, but with the old data of failed blocks.
@@ -143,8 +151,10 @@ impl Versions {
 pub enum Scope {
     /// A sync of these bytes.
     Sync(Range<u64>),
-    /// A change of the file's length or allocated space.
-    Resize,
+    /// A change of the file's length.
+    Length,
+    /// A change that may also remove or move blocks, such as punching a hole. It takes all data with it.
+    Layout,
 }
 
 /// The content of a file at one moment, which may become durable later.
@@ -162,7 +172,8 @@ impl Snapshot {
         let mut versions = shared.borrow_mut();
         let (content, is_whole_file) = match scope {
             Scope::Sync(bytes) => (versions.write_back(file, &bytes)?, bytes == ALL_BYTES),
-            Scope::Resize => (versions.read_without_failed(file)?, true),
+            Scope::Length => (versions.record_length(file)?, false),
+            Scope::Layout => (versions.read_without_failed(file)?, true),
         };
         versions.submitted = content.clone();
         Ok(Snapshot { versions: shared.clone(), sequence, content, is_whole_file })
