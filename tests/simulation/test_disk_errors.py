@@ -107,6 +107,11 @@ def test_a_plan_with_an_unknown_kind_of_call_is_refused() -> None:
         FakeHost(Echo).run(CALL, disk_error(0, only="read"))
 
 
+def test_real_time_refuses_it() -> None:
+    with pytest.raises(ValueError, match="disk-error needs simulated time"):
+        simulate("echo", ["true"], faults=["disk-error:all"], real_time=True)
+
+
 @pytest.mark.slow
 def test_real_servers_refuse_it() -> None:
     assert "--fault disk-error needs --simulate" in dscheck("record", "redis", "--fault", "disk-error").output

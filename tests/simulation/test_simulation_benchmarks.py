@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from dscheck import Verdict
 from dscheck.harness.plan import SECOND
 from dscheck.simulation.settings import FAULT_KINDS, Settings
 from dscheck.simulation.workloads import WORKLOADS
@@ -21,7 +22,8 @@ with pytest.MonkeyPatch.context() as patch:
     from benchmarks.detection.outcomes import Outcome
     from benchmarks.detection.simulate import section
     from benchmarks.detection.simulate.bugs import BUGS
-    from benchmarks.simulation import languages
+    from benchmarks.process import BenchmarkError
+    from benchmarks.simulation import languages, storage
 
 
 def require_tool(tool: str) -> None:
@@ -51,6 +53,20 @@ def test_runs_under_faults_repeat_and_pass(language: str, tmp_path: Path) -> Non
     result = languages.run_twice(languages.build_node(language, tmp_path), range(2), settings)
     assert (result.differing, result.not_passed) == ([], [])
     assert result.simulated_seconds > 12
+
+
+@pytest.mark.exhaustive
+@pytest.mark.usefixtures("needs_supervisor")
+@pytest.mark.parametrize("name", storage.ENGINES)
+def test_a_storage_engine_keeps_its_data_only_with_its_safe_setting(name: str, tmp_path: Path) -> None:
+    try:
+        server, engine = storage.build_server(name, tmp_path), storage.ENGINES[name]
+    except (BenchmarkError, FileNotFoundError) as error:
+        if os.environ.get("DSCHECK_REQUIRE_SYSTEMS"):
+            raise
+        pytest.skip(f"cannot build the server: {error}")
+    assert storage.simulate_store(server, engine.safe, ["power", "disk-error"], 4).verdict is Verdict.HOLDS
+    assert storage.simulate_store(server, engine.unsafe, ["power"], 4).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize(("language", "files"), [("Go", "node/*.go"), ("Python", "python_node/*.py")])

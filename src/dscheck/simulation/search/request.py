@@ -18,6 +18,7 @@ from typing import Annotated, Final, get_args
 
 from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster
+from dscheck.common.option_names import format_option
 from dscheck.common.options import (
     ALLOW_VACUOUS,
     CLUSTER,
@@ -31,8 +32,15 @@ from dscheck.common.options import (
 )
 from dscheck.common.spelling import suggest
 from dscheck.consistency.replication.availability import LEVEL as AVAILABLE
-from dscheck.harness.plan import MILLISECOND, SECOND
-from dscheck.simulation.settings import DEFAULT_CLIENTS_PER_NODE, FAULTS, MAX_NODES, Distribution, Settings
+from dscheck.harness.plan import MILLISECOND, SECOND, get_fault_kind
+from dscheck.simulation.settings import (
+    DEFAULT_CLIENTS_PER_NODE,
+    DISK_ERROR,
+    FAULTS,
+    MAX_NODES,
+    Distribution,
+    Settings,
+)
 from dscheck.simulation.topologies import TOPOLOGIES
 
 DEFAULTS: Final = Settings()
@@ -164,6 +172,9 @@ class SimulationRequest:
         for name in ("faults", "consistency"):
             if isinstance(value := getattr(self, name), str):
                 raise OptionError(f"{name}={value!r}: write a list, as in [{value!r}]")
+        if self.real_time and DISK_ERROR in map(get_fault_kind, self.faults):
+            option = format_option("real_time")
+            raise OptionError(f"the fault {DISK_ERROR} needs simulated time: leave out either it or {option}")
         if self.topology not in TOPOLOGIES:
             raise OptionError(f"there is no topology {self.topology!r}. {suggest(self.topology, TOPOLOGIES)}")
 
