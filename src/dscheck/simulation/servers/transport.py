@@ -265,8 +265,8 @@ class Transport:
     def _open_peer(self, origin: _End) -> bool:
         """Create the end that gets a CONNECT. Return False if the CONNECT is dropped."""
         addresses = origin.peer_address, origin.address
-        if origin.is_gone:  # in TCP, the handshake would fail before the listener sees it
-            return False
+        if origin.is_gone or self._is_cut(origin.peer_name, origin.name):
+            return False  # the handshake would fail before the listener sees it
         if stale := self._ends.get(addresses):  # the sender has lost an earlier connection from this port
             self._abort(stale, errno.ECONNRESET)
             return False
