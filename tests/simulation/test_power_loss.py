@@ -295,6 +295,7 @@ for message in map(json.loads, sys.stdin):
 """
     result = simulate("echo", python(code), nodes=1, faults=["power"], runs=1, seconds=1, workers=1)
     assert result.verdict is Verdict.HOLDS
+    assert list(result.to_json()["caveats"]["spared_files"]) == ["direct"]
     assert result.account.warnings == (
         "a real disk might have lost more of direct: a write with O_DIRECT counts as synced",
     )

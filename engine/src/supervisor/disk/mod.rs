@@ -98,7 +98,7 @@ pub struct Disk {
     folders: Vec<PathBuf>,
     /// The files that the program has opened for writing since the last power loss. All others are durable.
     files: HashMap<FileId, SharedVersions>,
-    /// The files that lose nothing. Before the rule `syncs_ranges`, any synchronous descriptor had that effect.
+    /// The files that lose nothing. Without the rule `syncs_ranges`, any synchronous descriptor causes that.
     write_through: HashSet<FileId>,
     /// Why the model keeps data of a file that a real power loss might take.
     spared: HashMap<FileId, &'static str>,
@@ -214,11 +214,8 @@ impl Disk {
 
     /// Adds a change of a file's length to the journal.
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
-        self.record_resize(
-            path,
-            metadata,
-            if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout },
-        );
+        let scope = if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout };
+        self.record_resize(path, metadata, scope);
     }
 
     /// Adds a change that may remove or move a file's blocks to the journal.

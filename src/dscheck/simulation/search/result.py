@@ -205,6 +205,7 @@ class Simulation(Outcome):
                 "outside_files": sorted(self.caveats.outside_files),
                 "denials": sorted(self.caveats.denials),
                 "withheld": sorted(self.caveats.withheld),
+                "spared_files": dict(sorted(self.caveats.spared_files.items())),
                 "was_preempted": self.caveats.was_preempted,
             },
             **self.statistics.to_json(),
