@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from functools import cache
 
 import pytest
 
-from recording.available import NEEDS_NETWORK
+from recording.available import require_network
 from simulation.two_hosts import CONNECTED, Line, read_scenarios, run_for_real, run_simulated
 
 SCENARIOS = read_scenarios()
@@ -18,9 +20,10 @@ def simulate_all(seed: int) -> dict[str, list[Line]]:
 
 
 @pytest.mark.server
-@NEEDS_NETWORK
+@pytest.mark.skipif(sys.platform != "linux" or os.geteuid() != 0, reason="`ip netns` needs root on Linux")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_linux_has_the_recorded_results(name: str) -> None:
+    require_network()
     assert run_for_real(SCENARIOS[name]) == SCENARIOS[name]
 
 
