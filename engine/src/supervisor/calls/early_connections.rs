@@ -7,7 +7,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::descriptors::read_buffers;
-use super::sockets::{is_datagram, read_address};
+use super::early_sockets::{is_datagram, read_address};
 use crate::supervisor::clock::NEVER;
 use crate::supervisor::network::names::{self, Name};
 use crate::supervisor::network::{kind, try_receivers};

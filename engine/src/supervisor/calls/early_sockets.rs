@@ -10,7 +10,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use syscalls::Sysno;
 
 use super::Action;
-use super::sockets::{fail, is_datagram, read_address};
+use super::sockets::fail;
 use crate::supervisor::Supervisor;
 use crate::supervisor::network::names::{self, ADDRESS_SIZE, Name};
 use crate::supervisor::network::try_receivers;
@@ -147,4 +147,14 @@ impl Supervisor {
         }
         Ok(())
     }
+}
+
+pub(super) fn is_datagram(socket: &File) -> bool {
+    names::read_option(socket, libc::SO_TYPE) == libc::SOCK_DGRAM
+}
+
+/// Returns the `sockaddr_in` at this place in the thread's memory, if there is one.
+pub(super) fn read_address(call: &Call, place: u64) -> Option<SocketAddrV4> {
+    let bytes = call.thread.read_words::<1>(place)?[0].to_ne_bytes();
+    (bytes[..2] == [libc::AF_INET as u8, 0]).then(|| names::decode_address(&bytes[2..]))
 }

@@ -3,7 +3,6 @@
 //! `dispatch_for_server` sees each call first, and passes those on internet sockets to `tcp.rs` or `udp.rs`.
 //! Each call that the kernel is to execute then goes through `execute_for_server`.
 
-use std::fs::File;
 use std::io;
 use std::net::{SocketAddr, SocketAddrV4};
 
@@ -13,7 +12,7 @@ use super::Action;
 use super::proc_files::is_usage_file;
 use super::udp::is_internet_socket;
 use crate::supervisor::Supervisor;
-use crate::supervisor::network::{Network, names};
+use crate::supervisor::network::Network;
 use crate::supervisor::thread::Call;
 
 impl Supervisor {
@@ -108,14 +107,4 @@ pub(super) fn read_encoded_address(call: &Call, place: u64, size: u64) -> io::Re
 
 pub(super) fn fail(error: io::Error) -> Action {
     Action::Fail(error.raw_os_error().unwrap_or(libc::EMFILE))
-}
-
-pub(super) fn is_datagram(socket: &File) -> bool {
-    names::read_option(socket, libc::SO_TYPE) == libc::SOCK_DGRAM
-}
-
-/// Returns the `sockaddr_in` at this place in the thread's memory, if there is one.
-pub(super) fn read_address(call: &Call, place: u64) -> Option<SocketAddrV4> {
-    let bytes = call.thread.read_words::<1>(place)?[0].to_ne_bytes();
-    (bytes[..2] == [libc::AF_INET as u8, 0]).then(|| names::decode_address(&bytes[2..]))
 }

@@ -37,8 +37,11 @@ impl Supervisor {
             return Ok(self.withhold("IPv6, which this kernel lacks", libc::EAFNOSUPPORT));
         }
         match (kind & !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC), protocol) {
-            // Multipath TCP falls back to TCP if the peer lacks it.
-            (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP | libc::IPPROTO_MPTCP) => {}
+            (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => {}
+            // It falls back to TCP, as it does if the peer lacks it.
+            (libc::SOCK_STREAM, libc::IPPROTO_MPTCP) => {
+                _ = self.caveats.withheld.insert("multipath TCP".into())
+            }
             (_, libc::IPPROTO_SCTP) | (libc::SOCK_SEQPACKET, 0) => {
                 return Ok(self.withhold("SCTP", libc::EPROTONOSUPPORT));
             }

@@ -1,6 +1,6 @@
 //! TCP and UDP between this machine and others. See docs/design/simulated-servers.md.
 //!
-//! The program's internet sockets are Unix sockets, which have no timers. The other end of a connection to
+//! The program's TCP sockets are Unix sockets, which have no timers. The other end of a connection to
 //! another machine belongs to the supervisor, which turns what happens there into *segments*:
 //!
 //! ```text

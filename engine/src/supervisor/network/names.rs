@@ -1,7 +1,7 @@
-//! Unix sockets that stand for internet sockets. The abstract name of each holds its internet address.
+//! Unix sockets that stand for TCP sockets, and their abstract names.
 //!
-//! A name is a `sockaddr_un` of 16 bytes. That is the length of a `sockaddr_in`, so it fits wherever the
-//! program expects one:
+//! A name is a `sockaddr_un` of 16 bytes. That is the length of a `sockaddr_in`, so the kernel writes no more
+//! than the program expects:
 //!
 //! ```text
 //! AF_UNIX (2 bytes) | 0 | TAG | own port (2) | own host (4) | peer's port (2) | peer's host (4)
