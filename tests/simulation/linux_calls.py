@@ -110,6 +110,24 @@ def see_ends_of_connections():
     return [*seen, near.send(b"a"), near.sendto(b"b", ("127.0.0.1", 1))]
 
 
+def see_connections_without_blocking():
+    listener, seen = socket.create_server(("127.0.0.1", 7004)), []
+    checks = [
+        ("getsockopt", SOL_SOCKET, socket.SO_ERROR),
+        ("connect", listener.getsockname()),
+        ("send", b"a"),
+    ]
+    for port in (7004, 7005):
+        for name, *arguments in checks:
+            client, waiting = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK), select.epoll()
+            waiting.register(client, select.EPOLLOUT | select.EPOLLET)
+            waiting.poll(0)
+            seen += [client.connect_ex(("127.0.0.1", port)), len(waiting.poll())]
+            seen += [attempt(getattr(client, name), *arguments), attempt(client.recv, 1)]
+            seen.append(client.connect_ex(("127.0.0.1", port)))
+    return seen
+
+
 def see_whole_transfers():
     seen = []
     for near, far in (connect(), socket.socketpair()):

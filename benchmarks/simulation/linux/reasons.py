@@ -6,6 +6,10 @@ from typing import Final
 
 REASONS: Final[dict[str, tuple[str, ...]]] = {
     "multipath TCP falls back to plain TCP": ("TestMultiPathTCP",),
+    "each thread has all four cores, whatever its id and its request": (
+        ".test_sched_getaffinity",
+        ".test_sched_setaffinity",
+    ),
 }
 """The tests for each reason, by the ends of their names."""
 

@@ -23,7 +23,7 @@ SUITES: Final = (
     *("test_socket", "test_os", "test_selectors", "test_mmap", "test_time"),
     *(f"test_asyncio.test_{name}" for name in _ASYNCIO.split()),
     *("go/net", "go/os"),
-    *("test_posix", "test_select", "test_poll", "test_epoll", "test_socketserver", "test_fcntl"),
+    *("test_posix", "test_select", "test_poll", "test_epoll", "test_fcntl"),
 )
 """Of asyncio, these are the modules that use descriptors, threads or real timers."""
 

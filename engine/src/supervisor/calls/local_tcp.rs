@@ -29,8 +29,10 @@ impl Supervisor {
             None
         } else if read_flags(call) & libc::MSG_ERRQUEUE != 0 {
             Some(Action::Fail(libc::EAGAIN))
+        } else if socket.connect_result == Some(libc::ECONNABORTED) {
+            Some(Action::Return(0))
         } else if socket.peer.is_none() {
-            Some(Action::Fail(libc::ENOTCONN))
+            Some(Action::Fail(self.take_refusal(file).unwrap_or(libc::ENOTCONN)))
         } else if socket.partner.is_some() && count_queued(file, libc::FIONREAD) == 0 {
             self.report_reset(file)
         } else {
@@ -42,7 +44,7 @@ impl Supervisor {
     pub(super) fn check_tcp_write(&mut self, file: &File, size: usize) -> Option<Action> {
         let socket = self.network.as_ref()?.sockets.get(file)?;
         if socket.peer.is_none() {
-            return Some(Action::Fail(libc::EPIPE));
+            return Some(Action::Fail(self.take_refusal(file).unwrap_or(libc::EPIPE)));
         }
         let is_refused = |error: io::Error| error.kind() == io::ErrorKind::BrokenPipe;
         if socket.has_stopped_writing

@@ -170,6 +170,10 @@ impl Supervisor {
             signalfd | signalfd4 => self.create_signalfd(call),
             rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call)?,
             adjtimex | clock_adjtime => self.adjust_clock(call),
+            sched_setaffinity => {
+                self.caveats.withheld.insert("pinning threads to cores".to_owned());
+                return Ok(None);
+            }
             sethostname | setdomainname => self.withhold("renaming the host", libc::EPERM),
             _ => return Ok(None),
         }))

@@ -74,6 +74,9 @@ impl Supervisor {
             (SOL_SOCKET, libc::SO_ERROR) if names::read_peer(file).is_some_and(Name::is_remote) => {
                 self.take_error(file).to_ne_bytes().to_vec()
             }
+            (SOL_SOCKET, libc::SO_ERROR) if socket.peer.is_none() => {
+                self.take_refusal(file).unwrap_or(0).to_ne_bytes().to_vec()
+            }
             (SOL_SOCKET, libc::SO_ERROR | libc::SO_ACCEPTCONN) => return Ok(Action::Execute),
             _ => internet::get_option(&socket.create_probe()?, level, option, size.min(MAX_VALUE_SIZE))?,
         };

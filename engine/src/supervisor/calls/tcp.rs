@@ -23,10 +23,9 @@ use syscalls::Sysno;
 use super::Action;
 use super::socket_options::inherit_options;
 use super::sockets::{fail, read_encoded_address};
-use crate::supervisor::clock::MILLISECOND;
 use crate::supervisor::network::sockets::Socket;
 use crate::supervisor::network::{internet, names};
-use crate::supervisor::thread::{Call, Event};
+use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
@@ -119,6 +118,11 @@ impl Supervisor {
         if encoded.len() >= 2 && internet::read_family(&encoded) == libc::AF_UNSPEC {
             return Ok(self.deny("disconnecting a TCP socket with AF_UNSPEC", libc::EINVAL));
         }
+        if let Some(errno) =
+            self.get_network().sockets.get_mut(&file).and_then(|entry| entry.connect_result.take())
+        {
+            return Ok(Action::Return(-i64::from(errno)));
+        }
         match names::read_peer(&file) {
             Some(peer) if peer.is_remote() => return self.repeat_connect(call, file, socket, peer),
             None if !socket.is_listening => {}
@@ -160,7 +164,7 @@ impl Supervisor {
         }
     }
 
-    /// Connects within the machine. The result is known at once, so it is never `EINPROGRESS`.
+    /// Connects within the machine. The result is known at once, but only a blocking call returns it.
     fn connect_locally(
         &mut self,
         call: &Call,
@@ -169,25 +173,38 @@ impl Supervisor {
         destination: SocketAddr,
     ) -> io::Result<Action> {
         let sockets = &mut self.get_network().sockets;
-        let Some(listener) = sockets.find_listener(destination, socket.own.port()) else {
-            return Ok(Action::Fail(libc::ECONNREFUSED));
-        };
-        match names::connect(file, listener) {
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            result => {
-                result?;
+        let listener = sockets.find_listener(destination, socket.own.port());
+        let errno = match listener.map(|name| names::connect(file, name)) {
+            Some(Ok(())) => {
                 sockets.insert(file, socket);
-                return Ok(Action::Return(0));
+                0
             }
+            // The accept queue is full. Linux would drop the SYN, and send it again.
+            Some(Err(error)) if error.kind() == io::ErrorKind::WouldBlock => {
+                return Ok(if os::is_blocking(file) {
+                    self.retry_later(call)
+                } else {
+                    self.deny("a pending connection to a full accept queue of the same node", libc::EAGAIN)
+                });
+            }
+            _ => libc::ECONNREFUSED,
+        };
+        if os::is_blocking(file) {
+            return Ok(Action::Return(-i64::from(errno)));
         }
-        // The accept queue is full. Linux would drop the SYN, and send it again.
-        if !os::is_blocking(file) {
-            return Ok(
-                self.deny("a pending connection to a full accept queue of the same node", libc::EAGAIN)
-            );
+        if let Some(entry) = sockets.get_mut(file) {
+            entry.connect_result = Some(errno);
         }
-        call.rewind();
-        Ok(Action::Wait(Event::Retry, self.clock.after(10 * MILLISECOND)))
+        // An edge-triggered `epoll` needs a new event. Setting the size of the send buffer causes one.
+        let size = names::read_option(file, libc::SO_SNDBUF) / 2; // the kernel doubles it
+        internet::set_option(file, libc::SOL_SOCKET, libc::SO_SNDBUF, &size.to_ne_bytes())?;
+        Ok(Action::Fail(libc::EINPROGRESS))
+    }
+
+    /// Returns the error of a refused `connect` within the machine, if no call has reported it yet.
+    pub(super) fn take_refusal(&mut self, file: &File) -> Option<i32> {
+        let result = &mut self.get_network().sockets.get_mut(file)?.connect_result;
+        if *result == Some(libc::ECONNREFUSED) { result.replace(libc::ECONNABORTED) } else { None }
     }
 
     /// Executes an `accept` that no longer blocks, and adds the new socket to the table.

@@ -34,6 +34,8 @@ pub struct Socket {
     pub has_stopped_writing: bool,
     /// Whether its `connect` to another machine has failed, and the program has got the error.
     pub may_reconnect: bool,
+    /// The `errno`, or 0, of the next `connect`, after one within the machine has returned `EINPROGRESS`.
+    pub connect_result: Option<i32>,
     /// The inode of the other end of a connection within the machine, once that is accepted.
     pub partner: Option<u64>,
     /// The latest of each option, in the order in which they were set.
@@ -50,6 +52,7 @@ impl Socket {
             is_listening: false,
             has_stopped_writing: false,
             may_reconnect: false,
+            connect_result: None,
             partner: None,
             settings: Vec::new(),
         }
