@@ -19,6 +19,7 @@ from dscheck.simulation.search.replay import replay_folder
 from simulation.test_supervisor import SECOND, finish
 
 pytestmark = pytest.mark.usefixtures("needs_supervisor")
+needs_compiler = pytest.mark.skipif(not shutil.which("cc"), reason="there is no C compiler")
 needs_rdrand = pytest.mark.skipif(
     sys.platform != "linux" or not {"rdrand", "rdseed"} <= set(Path("/proc/cpuinfo").read_text().split()),
     reason="the processor lacks rdrand or rdseed",
@@ -231,7 +232,7 @@ asm(".text; .hidden decoy, table; decoy: .cfi_startproc; mov $0x90f0c70f, %eax; 
 
 @needs_rdrand
 @pytest.mark.slow
-@pytest.mark.skipif(not shutil.which("cc"), reason="there is no C compiler")
+@needs_compiler
 @pytest.mark.parametrize("place", ["program", "library"])
 def test_rdrand_and_rdseed_are_seeded(tmp_path, place):
     binary = str(tmp_path / "binary")
@@ -244,6 +245,29 @@ def test_rdrand_and_rdseed_are_seeded(tmp_path, place):
     for output in (first, run_natively(command, tmp_path)):
         assert re.fullmatch(r"(\w{16}\n){2}0{8}\w{8}\nf{12}\w{4}\n0{8}\w{8}\n90f0c70f 90f0c70f", output)
     assert len(set(supervise(command, 1, 1, rules=find_rules(3)))) == 2
+
+
+# The inner loop changes no register, so it looks like a thread that spins. It takes some microseconds.
+SHORT_LOOPS = r"""
+#include <stdio.h>
+#include <time.h>
+long counter;
+int main(void) {
+    struct timespec start, end;
+    clock_gettime(CLOCK_MONOTONIC, &start);
+    for (long round = 0; round < 5000; round++)
+        asm volatile("movq $20000, %0; 1: decq %0; jnz 1b" : "=m"(counter) : "r"(round) : "cc");
+    clock_gettime(CLOCK_MONOTONIC, &end);
+    printf("%ld", (end.tv_sec - start.tv_sec) * 1000000 + (end.tv_nsec - start.tv_nsec) / 1000);
+}
+"""
+
+
+@pytest.mark.slow
+@needs_compiler
+def test_a_loop_that_ends_by_itself_takes_no_virtual_time(tmp_path):
+    subprocess.run(["cc", "-o", tmp_path / "loops", "-xc", "-"], input=SHORT_LOOPS, text=True, check=True)
+    assert supervise([str(tmp_path / "loops")], 1) == ["1"]
 
 
 ECHO = """

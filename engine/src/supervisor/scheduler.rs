@@ -188,15 +188,16 @@ impl Supervisor {
         // A thread that was spinning, and has made no call since, probably still is. So it is examined at
         // once, without waiting for the watchdog, unless it has a signal to handle.
         let mut may_spin = thread.spin_count > 0 && signal == 0;
+        let mut is_timed = false;
         loop {
             if may_spin {
-                if let Some(stop) = self.stall_if_spinning(id)? {
+                if let Some(stop) = self.stall_if_spinning(id, is_timed)? {
                     return Ok(stop);
                 }
             }
             id.resume(std::mem::take(&mut signal));
             match self.wait_for_stop(id)? {
-                Stop::Interrupt if !self.watchdog.has_preempted => may_spin = true,
+                Stop::Interrupt if !self.watchdog.has_preempted => (may_spin, is_timed) = (true, true),
                 stop => return Ok(stop),
             }
         }

@@ -8,6 +8,10 @@
 //! *stalled*: it may not run for some virtual time. So it does not matter when the search began, and a search
 //! that finds no cycle has no effect on the run.
 //!
+//! A state has only the registers and the top of the stack. A loop that ends by itself can therefore look like
+//! a cycle, if it keeps its counter elsewhere. So a cycle that the timer has found counts only if the next
+//! search finds it again.
+//!
 //! The supervisor controls each thread, a `Tracee`, with ptrace. A `Stop` is the reason why a thread has
 //! returned control: a system call, a signal, its exit, or an interrupt by the supervisor.
 
@@ -29,8 +33,9 @@ impl Supervisor {
     /// Stalls a stopped thread if it is in a cycle, and then returns `Stop::Interrupt`.
     ///
     /// If the thread reaches another stop during the search, such as a system call, it returns that stop. If
-    /// no state recurs within `MAX_CYCLE_INSTRUCTIONS`, it returns `None`.
-    pub(super) fn stall_if_spinning(&mut self, id: Tracee) -> io::Result<Option<Stop>> {
+    /// no state recurs within `MAX_CYCLE_INSTRUCTIONS`, it returns `None`. `is_timed` says whether the timer
+    /// has started the search.
+    pub(super) fn stall_if_spinning(&mut self, id: Tracee, is_timed: bool) -> io::Result<Option<Stop>> {
         // The first step may only leave a system call or enter a signal handler.
         if let Some(stop) = self.step(id)? {
             return Ok(Some(stop));
@@ -55,6 +60,9 @@ impl Supervisor {
         // A, because at a fixed offset it might always hold a lock that another thread needs.
         let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
         let least = (0..cycle.len()).min_by(|&one, &other| rotation(one).cmp(rotation(other))).unwrap_or(0);
+        if is_timed && self.rules.hides_host && !self.watchdog.confirm_cycle(cycle[least]) {
+            return Ok(None);
+        }
         for _ in 0..(least + self.schedule.random.below(cycle.len())) % cycle.len() {
             if let Some(stop) = self.step(id)? {
                 return Ok(Some(stop));

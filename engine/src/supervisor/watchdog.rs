@@ -21,6 +21,8 @@ use super::thread::Thread;
 
 /// The CPU time without a stop after which the first search for a cycle begins.
 const FIRST_SEARCH: i64 = 20 * MILLISECOND;
+/// The CPU time for which a thread must stay in a cycle that a search has found.
+const CONFIRMATION: i64 = 30 * MILLISECOND;
 /// The CPU time without a stop after which the first preemption comes. Compilers and start-up need less.
 const FIRST_SLICE: i64 = SECOND;
 /// The CPU time for later preemptions.
@@ -38,6 +40,10 @@ pub struct Watchdog {
     first_sample: Option<i64>,
     /// The CPU time after which the next search for a cycle begins.
     next_search: i64,
+    /// The registers at the start of the cycle that the last search has found.
+    last_cycle: Option<[u64; 17]>,
+    /// The CPU time at which that search began.
+    last_search: i64,
     /// The number of consecutive alarms at which the running thread was asleep in the kernel.
     sleep_count: u32,
     /// Whether the last interrupt was a preemption, and not for a search.
@@ -60,6 +66,8 @@ impl Watchdog {
             slice: FIRST_SLICE,
             first_sample: None,
             next_search: FIRST_SEARCH,
+            last_cycle: None,
+            last_search: 0,
             sleep_count: 0,
             has_preempted: false,
         }
@@ -69,8 +77,17 @@ impl Watchdog {
     pub fn reset(&mut self) {
         self.first_sample = None;
         self.next_search = FIRST_SEARCH;
+        self.last_cycle = None;
         self.sleep_count = 0;
         self.has_preempted = false;
+    }
+
+    /// Returns whether the last search has found the same cycle. If this is the first, the next comes early.
+    pub fn confirm_cycle(&mut self, start: [u64; 17]) -> bool {
+        if self.last_cycle.is_none() {
+            self.next_search = self.last_search + CONFIRMATION;
+        }
+        self.last_cycle.replace(start) == Some(start)
     }
 
     /// Handles an alarm. If it preempts the thread, it returns the virtual time that the thread has used.
@@ -86,6 +103,7 @@ impl Watchdog {
         self.sleep_count = if is_asleep { self.sleep_count + 1 } else { 0 };
         if used < self.slice && self.sleep_count < MAX_SLEEP_COUNT {
             if used >= self.next_search {
+                self.last_search = used;
                 self.next_search = 6 * used; // single-stepping is slow, so searches become rarer
                 thread.id.interrupt();
             }
