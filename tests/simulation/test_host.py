@@ -110,6 +110,7 @@ os.mkfifo("a/f")
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("isolate", [True, False])
 def test_the_times_of_files_change_as_in_linux(tmp_path, isolate):
     expected = run_natively(python(FILE_TIMES), tmp_path).splitlines()
@@ -233,6 +234,7 @@ asm(".text; .hidden decoy, table; decoy: .cfi_startproc; mov $0x90f0c70f, %eax; 
 @needs_rdrand
 @pytest.mark.slow
 @needs_compiler
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("place", ["program", "library"])
 def test_rdrand_and_rdseed_are_seeded(tmp_path, place):
     binary = str(tmp_path / "binary")
@@ -297,6 +299,7 @@ def simulate_echo(statement, prelude="", **options):
 
 @needs_rdrand
 @pytest.mark.slow
+@pytest.mark.sampled(ci=2)
 @pytest.mark.parametrize("field", ["id", "echo"])
 def test_the_first_system_call_that_differs_is_reported(field):
     statement = f"reply['{field}'] = drawn = draw(); print('drew', drawn, file=sys.stderr)"

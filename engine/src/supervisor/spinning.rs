@@ -8,9 +8,9 @@
 //! *stalled*: it may not run for some virtual time. So it does not matter when the search began, and a search
 //! that finds no cycle has no effect on the run.
 //!
-//! A state has only the registers and the top of the stack. A loop that ends by itself can therefore look like
-//! a cycle, if it keeps its counter elsewhere. So a cycle that the timer has found counts only if the next
-//! search finds it again.
+//! A state has only the registers and the top of the stack. A loop that ends by itself can therefore look
+//! like a cycle, if it keeps its counter elsewhere. So a cycle that the timer has found counts only if the
+//! next search finds it again.
 //!
 //! The supervisor controls each thread, a `Tracee`, with ptrace. A `Stop` is the reason why a thread has
 //! returned control: a system call, a signal, its exit, or an interrupt by the supervisor.
