@@ -200,7 +200,7 @@ def test_a_loop_that_polls_the_clock_ends_without_preemption(boot):
     "code",
     [
         "n, done = 0, []; threading.Timer(0.05, done.append, [1]).start()\nwhile not done: n += 1",
-        "os.mkfifo('f'); threading.Timer(0.05, os.open, ['f', os.O_RDWR]).start(); open('f', 'w')",
+        "r, w = os.pipe(); threading.Timer(0.05, os.close, [w]).start(); os.preadv(r, [bytearray(1)], -1)",
     ],
 )
 def test_a_thread_that_waits_in_an_unknown_way_is_preempted(boot, code):
