@@ -45,7 +45,7 @@ class SortedSet(SortedSetBase):
 
     _order: tuple[Any, ...] = ()
     """Its possible members, or those that it had when it was thawed, in canonical order; or none."""
-    __dict__ = property(hide_dict)  # type: ignore[assignment]
+    __dict__ = property(hide_dict)
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:

@@ -138,7 +138,7 @@ class _Constant:
 
 class ReadOnlyList(_Constant, list[Any]):
     _builtin_class = list
-    __dict__ = property(hide_dict)  # type: ignore[assignment]
+    __dict__ = property(hide_dict)
     append = extend = insert = remove = pop = clear = sort = reverse = _reject_change
     __setitem__ = __delitem__ = __iadd__ = __imul__ = _reject_change
 
@@ -148,7 +148,7 @@ class ReadOnlyList(_Constant, list[Any]):
 
 class ReadOnlyDict(_Constant, dict[Any, Any]):
     _builtin_class = dict
-    __dict__ = property(hide_dict)  # type: ignore[assignment]
+    __dict__ = property(hide_dict)
     update = pop = popitem = clear = setdefault = _reject_change
     __setitem__ = __delitem__ = __ior__ = _reject_change
 
@@ -161,7 +161,7 @@ class ReadOnlyDict(_Constant, dict[Any, Any]):
 
 class ReadOnlySet(_Constant, set[Any]):
     _builtin_class = set
-    __dict__ = property(hide_dict)  # type: ignore[assignment]
+    __dict__ = property(hide_dict)
     add = discard = remove = pop = clear = update = _reject_change
     difference_update = intersection_update = symmetric_difference_update = _reject_change
     __ior__ = __iand__ = __isub__ = __ixor__ = _reject_change

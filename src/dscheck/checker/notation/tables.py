@@ -307,7 +307,7 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
     def __deepcopy__(self, memo: dict[int, Any]) -> dict[Any, Any]:
         return deepcopy(self.to_builtin(), memo)
 
-    def __ior__(self, other: Any) -> TrackedTable:  # type: ignore[misc]
+    def __ior__(self, other: Any) -> TrackedTable:
         self.update(other)
         return self
 
