@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import heapq
 import json
 import pickle
 import pprint
@@ -14,6 +15,7 @@ from functools import partial
 import pytest
 
 from dscheck import Model, ModelError, Verdict, action, always, explore, follow, var
+from dscheck.checker.notation.find_globals import find_named_objects
 from dscheck.models.commit.two_phase_commit import TM, TwoPhaseCommit
 
 KINDS = (set, list, dict)
@@ -33,6 +35,13 @@ def measure_list(container):
         return list.__len__(container)
     except TypeError:
         return None
+
+
+def find_least(container):
+    try:
+        return heapq.heappushpop(container, 0) if container == [2] else None
+    except TypeError:
+        return "rejected"
 
 
 USES = {
@@ -56,6 +65,7 @@ USES = {
     "hashable": lambda x: isinstance(x, Hashable),
     "pickle": lambda x: pickle.loads(pickle.dumps(x)) == x,
     "handler": measure_list,
+    "library": find_least,
     "equality": lambda x: [(x == other, other != x) for other in ({"a": 1}, Counter(a=1, b=0), [1], {1})],
     "union": lambda x: isinstance(x, dict) and (type(x | OrderedDict()), type(defaultdict(int) | x)),
     "partial": partial(lambda _, x: type(x), None),
@@ -157,3 +167,17 @@ def test_a_subclass_of_list_is_a_list_unless_it_adds_behaviour():
     assert explore(Logged()).states == 2
     with pytest.raises(ModelError, match="is a Bounded"):
         var(Bounded())
+
+
+def test_a_handler_alone_keeps_the_fine_footprints():
+    class Guarded(Model):
+        seen: set[int] = var(set())
+
+        @action
+        def add(self) -> None:
+            try:
+                self.seen.add(1)
+            except Exception:
+                self.seen.clear()
+
+    assert not find_named_objects(Guarded).needs_real_objects

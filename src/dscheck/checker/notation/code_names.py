@@ -22,9 +22,8 @@ _MODEL_MODULE = "dscheck.checker.notation.model"
 _FREE_PREFIX = "free:"
 """Marks the name of an enclosing function's variable, to distinguish it from a global or attribute."""
 _REJECTIONS = frozenset(("TypeError", "AttributeError", "Exception", "BaseException"))
-_INSPECTORS = frozenset(
-    ("dump", "dumps", "JSONEncoder", "packb", "pformat", "saferepr", "PrettyPrinter", "Hashable", "dir")
-)
+_INSPECTORS = frozenset(("JSONEncoder", "pformat", "saferepr", "PrettyPrinter", "Hashable", "dir"))
+_SERIALISERS = frozenset(("dump", "dumps", "packb"))
 
 
 class CallGraph:
@@ -79,18 +78,38 @@ def calls_type(code: CodeType) -> bool:
     return False
 
 
-def may_notice_proxy(code: CodeType) -> bool:
+def may_inspect_proxy(code: CodeType) -> bool:
     """Return whether a function might treat a proxy differently from a built-in container, without an error.
 
-    That takes a handler for such errors, or introspection, such as that of `json.dumps(x, default=str)`.
-
-    >>> [may_notice_proxy(compile(f"try: f()\\nexcept {x}: pass", "", "exec")) for x in ("KeyError", "")]
+    >>> [may_inspect_proxy(compile(f"json.dumps(x, {x})", "", "eval")) for x in ("indent=1", "default=str")]
     [False, True]
     """
     names = used_names(code)
-    if not names.isdisjoint(_INSPECTORS) or ("suppress" in names and not names.isdisjoint(_REJECTIONS)):
-        return True
-    if any("__dict__" in nested.co_consts for nested in nested_codes(code)):
+    constants = [constant for nested in nested_codes(code) for constant in nested.co_consts]
+    has_fallback = any(type(one) is tuple and "default" in one for one in constants)  # names of arguments
+    is_serialised = has_fallback and not names.isdisjoint(_SERIALISERS)
+    return is_serialised or "__dict__" in constants or not names.isdisjoint(_INSPECTORS)
+
+
+def needs_builtin_classes(code: CodeType) -> bool:
+    """Return whether a function imports a module, or uses `vars` or an unbound method such as `list.sort`."""
+    steps = (step for nested in nested_codes(code) for step in get_instructions(nested))
+    return any(
+        step.opname == "IMPORT_NAME"
+        or (step.opname == "LOAD_GLOBAL" and step.argval == "vars")
+        or (step.argval in ("list", "dict", "set", "deque") and after.opname in ("LOAD_ATTR", "LOAD_METHOD"))
+        for step, after in pairwise(steps)
+    )
+
+
+def may_catch_rejection(code: CodeType) -> bool:
+    """Return whether a function has a handler for the error with which a library rejects a proxy.
+
+    >>> [may_catch_rejection(compile(f"try: f()\\nexcept {x}: pass", "", "exec")) for x in ("KeyError", "")]
+    [False, True]
+    """
+    names = used_names(code)
+    if "suppress" in names and not names.isdisjoint(_REJECTIONS):
         return True
     for nested in codes_with(code, "PUSH_EXC_INFO"):
         operations = [step.opname for step in get_instructions(nested)]

@@ -13,10 +13,16 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cache, lru_cache
 from itertools import chain
-from types import FunctionType, ModuleType
+from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from dscheck.checker.notation.code_names import find_setup_methods, may_notice_proxy, used_names
+from dscheck.checker.notation.code_names import (
+    find_setup_methods,
+    may_catch_rejection,
+    may_inspect_proxy,
+    needs_builtin_classes,
+    used_names,
+)
 from dscheck.checker.notation.type_calls import TypeSubstitutes
 from dscheck.checker.notation.values import SCALARS
 from dscheck.common.user_frames import is_user_code
@@ -45,8 +51,8 @@ class NamedObjects:
 
     def __init__(self, model_class: type) -> None:
         self.type_substitutes = TypeSubstitutes()
-        self.needs_real_objects = False
-        """Whether the code might treat a proxy differently from a built-in container, without an error."""
+        self._inspects = self._catches = False
+        self._functions: list[FunctionType] = []
         self._names: set[str] = set()
         self._bindings: list[Binding] = []
         # The modules that define the model count as the user's even in an installed package.
@@ -65,6 +71,11 @@ class NamedObjects:
                 if isinstance(cls, type):
                     self._add_code(cls)
         self._walk()
+
+    @property
+    def needs_real_objects(self) -> bool:
+        """Whether a proxy might give another result than a built-in container, and no error reveal that."""
+        return self._inspects or (self._catches and any(map(self._uses_library, self._functions)))
 
     def may_use(self, name: str) -> bool:
         """Return whether steps or properties may use a global or an attribute of this name."""
@@ -154,7 +165,24 @@ class NamedObjects:
 
     def _note_container_uses(self, function: FunctionType) -> None:
         self.type_substitutes.add_uses(function)
-        self.needs_real_objects |= may_notice_proxy(function.__code__)
+        code = function.__code__
+        self._inspects |= may_inspect_proxy(code)
+        self._catches |= may_catch_rejection(code)
+        self._functions.append(function)
+
+    def _uses_library(self, function: FunctionType) -> bool:
+        """Return whether a function may call code that accepts only built-in containers."""
+        named = [
+            *map(function.__globals__.get, used_names(function.__code__)),
+            *_read_closure(function).values(),
+        ]
+        modules = (
+            value.__name__ if type(value) is ModuleType else value.__module__ or ""
+            for value in named
+            if type(value) in (ModuleType, FunctionType, BuiltinFunctionType)
+        )
+        is_named = any(not self._is_users(name) and name.partition(".")[0] != "dscheck" for name in modules)
+        return is_named or needs_builtin_classes(function.__code__)
 
     def _add_code(self, code: FunctionType | type) -> None:
         if code not in self._seen:
