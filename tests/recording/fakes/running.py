@@ -27,6 +27,7 @@ from dscheck.simulation.events import EventQueue
 from dscheck.simulation.levels import read_history
 from dscheck.simulation.recorded_check import check_run
 from dscheck.simulation.recorder import SimulatedRecorder
+from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.tasks import Tasks
@@ -113,6 +114,7 @@ def _start_planned_clients(
     settings = Settings(nodes=len(system.network.hosts), concurrency=CLIENTS, revision=revision)
     world = SimpleNamespace(
         settings=settings,
+        transport=None,
         events=time.events,
         tasks=time.tasks,
         sessions=ExitStack(),
@@ -120,7 +122,7 @@ def _start_planned_clients(
         network=SimpleNamespace(last_late_arrival=0),
     )
     numbers = count()
-    load = ServerLoad(world, system, workload, header, numbers)
+    load = ServerLoad(world, system, workload, header, numbers, HalfOpenConnections(waits=False))
     for start in range(0, to_nanoseconds(system.seconds), to_nanoseconds(system.latency)):
         step = CallStep(start, system.random.choice(settings.node_names), next(numbers))
         time.events.schedule(time.events.now + start, load.start_step, step)
