@@ -96,6 +96,8 @@ class Rounds:
         """
         self.started = 0
         """The index of the next call to start."""
+        self.moved_times: set[int] = set()
+        """The times to which calls were moved."""
         self._runners = [_RuleRunner(self, index) for index in range(len(plan.rules))]
         world.network.on_send = self._handle_message
         world.surroundings.on_data_at_risk = self._handle_risk
@@ -120,6 +122,7 @@ class Rounds:
         for index in islice(later, count):
             if self.calls[index].time < limit:
                 call = self.calls[index] = replace(self.calls[index], time=time, node=node)
+                self.moved_times.add(time)
                 self.schedule(time, self._start, index, call)
 
     def _start(self, index: int, call: CallStep) -> None:
@@ -259,6 +262,8 @@ class _RuleRunner:
         # after the horizons of those nodes.
         stopped = list_nodes_to_stop(self._world, step)
         time = max([time, *(node.horizon + 1 - self._rounds.origin for node in stopped)])
+        while time in self._rounds.moved_times:  # a replay would begin the fault before that call
+            time += 1
         return self._add_duration(replace(step, time=time), action)
 
     def _add_amount(self, step: FaultStep, action: Action, *, is_varied: bool) -> FaultStep:
