@@ -32,7 +32,7 @@ from dscheck.histories.writing import write
 from dscheck.recording.processes import wait_until
 from dscheck.specifications.key_value import UNREAD
 from dscheck.specifications.register import Register
-from dscheck.specifications.specification import REFUSED, UNKNOWN
+from dscheck.specifications.specification import REFUSED, UNKNOWN, Specification
 from dscheck.testing.strategies.histories import anomalies, histories
 from sampling import scale_count, subsample
 
@@ -375,3 +375,31 @@ def test_vacuity_agrees_with_the_check_in_memory(model: Any, tmp_path: Path) -> 
         assert verify_partitioned(path, model=model).sentence() == headline, operations
         headlines.add(headline)
     assert len(headlines) > 2
+
+
+@pytest.mark.parametrize("size", [0, 1])
+def test_a_users_function_without_a_key_may_concern_other_partitions(size: int, tmp_path: Path) -> None:
+    class Names(Specification):
+        name, functions = "names", ("register", "size")
+
+        def initial(self):
+            return 0
+
+        def step(self, state, call):
+            if call.function == "size":
+                return state if call.returned(state) else REFUSED
+            return state + 1
+
+    def save(*calls: dict[str, Any]) -> Path:
+        timed = (
+            one | {"process": 0, "call": 2 * row, "return": 2 * row + 1} for row, one in enumerate(calls)
+        )
+        (path := tmp_path / "names.jsonl").write_text("\n".join(map(json.dumps, [{"dscheck": 1}, *timed])))
+        return path
+
+    calls = {"f": "register", "key": "a"}, {"f": "size", "result": size}
+    with pytest.raises(DscheckError, match="calls without a key may concern all keys"):
+        verify_partitioned(save(*calls), map_tasks=map, model=Names())
+    # Here nil is one more key.
+    path = save(calls[0], {"f": "register"}, {"f": "size", "result": 1})
+    assert verify_partitioned(path, map_tasks=map, model=Names()).verdict is Verdict.HOLDS

@@ -54,7 +54,7 @@ from dscheck.consistency.unknown_initial.missing_writes import MISSING_WRITES
 from dscheck.consistency.versioned_kv.readings import iter_version_readings
 from dscheck.histories.alternatives import Change
 from dscheck.histories.capture.options import mark_affected
-from dscheck.histories.history import OK, SCAN, Alternative, select_rows
+from dscheck.histories.history import OK, SCAN, Alternative, History, select_rows
 from dscheck.histories.values import COMPOUND, NIL
 from dscheck.specifications.catalogue import is_own
 from dscheck.specifications.functions import ResultKind
@@ -96,12 +96,21 @@ def _iter_keyless_readings(interpretation: Interpretation) -> Iterator[Alternati
     cause = "calls without a key, which are checked as an object of their own"
     remedy = "if they concern all keys, record each key as an argument, not in a field or parameter `key`"
     yield AlternativeReading(cause, remedy, partial(_excuse_keyless, is_keyless))
-    # If a function occurs both with and without a key, nil is just one more key.
-    if not np.isin(history.function[is_keyless], history.function[~is_keyless]).any():
+    if has_keyless_functions(history):
         reason, count = "they are checked as an object of their own", int(is_keyless.sum())
         what = "the effect of other calls on those without a key"
         doubt = Omission(what, count, reason, f"{remedy}; if not, give them a key", may_hide_violation=True)
         yield AlternativeReading(cause, remedy, _as_one_object, (doubt,))
+
+
+def has_keyless_functions(history: History) -> bool:
+    """Return whether some functions never have a key, and the others always have one.
+
+    If a function occurs both with and without a key, nil is just one more key.
+    """
+    is_keyless = history.key == NIL
+    keyless, keyed = history.function[is_keyless], history.function[~is_keyless]
+    return bool(len(keyless) and len(keyed)) and not np.isin(keyless, keyed).any()
 
 
 def _restore_arguments(interpretation: Interpretation) -> list[Interpretation]:

@@ -32,6 +32,7 @@ import numpy.typing as npt
 
 from dscheck.common.formatting import join_with_and, with_article
 from dscheck.consistency.data_types.registry import get_data_type
+from dscheck.consistency.doubts.guesses import has_keyless_functions
 from dscheck.consistency.interpretation import datatypes
 from dscheck.consistency.interpretation.acknowledgements import OtherPartitionResults
 from dscheck.consistency.interpretation.passes import Decisions, Interpretation, interpret
@@ -88,6 +89,8 @@ class PartitionPlan:
         # user's specification may be one object that takes those keys as ordinary arguments.
         if is_own(model) and (sample.key == NIL).any() and any(KEY in call.arguments for call in calls):
             raise refuse(sample, ALL_ARGUMENTS, IN_MEMORY_FIX)
+        if is_own(model) and has_keyless_functions(sample):
+            raise refuse(sample, "its calls without a key may concern all keys", IN_MEMORY_FIX)
         effects = {effect for call in calls for effect in classify_options(call).values()}
         if Effect.SPREADS in effects:
             raise refuse(sample, "an option may change other keys", IN_MEMORY_FIX)
