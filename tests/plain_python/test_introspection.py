@@ -39,7 +39,7 @@ def measure_list(container):
 
 def find_least(container):
     try:
-        return heapq.heappushpop(container, 0) if container == [2] else None
+        return heapq.heappushpop(container, set()) if container == INITIAL["log"] else None
     except TypeError:
         return "rejected"
 

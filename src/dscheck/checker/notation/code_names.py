@@ -92,7 +92,11 @@ def may_inspect_proxy(code: CodeType) -> bool:
 
 
 def needs_builtin_classes(code: CodeType) -> bool:
-    """Return whether a function imports a module, or uses `vars` or an unbound method such as `list.sort`."""
+    """Return whether a function imports a module, or uses `vars` or an unbound method such as `list.sort`.
+
+    >>> [needs_builtin_classes(compile(x, "", "exec")) for x in ("list(x)", "list.sort(x)", "import heapq")]
+    [False, True, True]
+    """
     steps = (step for nested in nested_codes(code) for step in get_instructions(nested))
     return any(
         step.opname == "IMPORT_NAME"
