@@ -63,9 +63,27 @@ pub fn poll(entries: &mut [libc::pollfd]) -> bool {
     !entries.is_empty() && unsafe { libc::poll(entries.as_mut_ptr(), entries.len() as libc::nfds_t, 0) > 0 }
 }
 
-pub fn is_blocking(file: &File) -> bool {
+pub fn read_status_flags(file: &File) -> i32 {
     // SAFETY: the call takes no pointer.
-    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) & libc::O_NONBLOCK == 0 }
+    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) }
+}
+
+pub fn set_status_flags(file: &File, flags: i32) {
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, flags) };
+}
+
+pub fn is_blocking(file: &File) -> bool {
+    read_status_flags(file) & libc::O_NONBLOCK == 0
+}
+
+/// Sets `O_NONBLOCK` during an action. No other thread runs meanwhile, so the program cannot notice.
+pub fn without_blocking<T>(file: &File, action: impl FnOnce() -> T) -> T {
+    let flags = read_status_flags(file);
+    set_status_flags(file, flags | libc::O_NONBLOCK);
+    let result = action();
+    set_status_flags(file, flags);
+    result
 }
 
 /// Returns `SO_RCVTIMEO` or `SO_SNDTIMEO` in nanoseconds, if the file is a socket that has one.

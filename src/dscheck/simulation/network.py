@@ -161,14 +161,14 @@ class Network:
         """Send the message of a client or a service."""
         self.send(sender, build_envelope(sender, receiver, body))
 
-    def send(self, sender: str, envelope: Envelope, incarnation: int = 0) -> None:
-        """Send a message. Raises RunEnded at the limit on messages."""
+    def send(self, sender: str, envelope: Envelope, incarnation: int = 0) -> Message:
+        """Send a message, and return its entry in the trace. Raises RunEnded at the limit on messages."""
         now, receiver = self._events.now, envelope.dest
         number, message = len(self.messages), self._record(sender, envelope)
         if is_client(sender) or is_client(receiver):
             packet = Packet(number, envelope, message, "delivered", incarnation, None)
             self._events.schedule(now + _MIN_LATENCY, self._deliver, packet)
-            return
+            return message
         if self.on_send:
             self.on_send(message)
         requests = self._requests.get((receiver, sender, str(envelope.body.get("in_reply_to"))))
@@ -182,6 +182,7 @@ class Network:
             self._send_with_faults(packet, link, arrival)
         else:
             self._events.schedule(arrival, self._deliver, packet)
+        return message
 
     def expect_reply(self, packet: Packet) -> None:
         """Note that a node or a service has read a node's request, so that `send` can pair the reply."""

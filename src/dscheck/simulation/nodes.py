@@ -269,7 +269,7 @@ class Node:
             until = min(until, max(self.fault_times[0], now + _MIN_LOOKAHEAD))
         # If a fault waits for an event, the turn ends at such an event, so that the fault can follow at once.
         watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
-        # A program could not tell that its setup has failed, except by a reply that counts as a wrong one.
+        # No errors during the setup: an error reply to `init` would count as a failure of the node.
         disk_fault = self.disk_faults[-1] if self.disk_faults and self.is_ready else None
         self.machine.error_rates = disk_fault.rates if disk_fault else NO_ERRORS
         turn = self.machine.run(

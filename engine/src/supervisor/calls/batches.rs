@@ -9,7 +9,7 @@ use syscalls::Sysno;
 use super::Action;
 use super::descriptors::read_buffers;
 use super::transfers::{count_bytes, may_block, waits_for_input};
-use super::udp::{is_internet_socket, read_destination};
+use super::udp::{find_destination, is_internet_socket, read_destination};
 use crate::supervisor::network::internet;
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
@@ -89,9 +89,7 @@ impl Supervisor {
     /// If no datagram is for another machine, the kernel sends them. Otherwise the supervisor sends all.
     fn send_datagrams(&mut self, file: &File, messages: &[Call]) -> Action {
         let is_remote = |message| {
-            let destination =
-                internet::decode(&read_destination(message).0).or_else(|| internet::read_peer(file));
-            destination.is_some_and(|address| self.find_remote(address).is_some())
+            find_destination(message, file).is_some_and(|address| self.find_remote(address).is_some())
         };
         if !messages.iter().any(is_remote) {
             return self.send_datagram(&messages[0], file);
@@ -100,7 +98,7 @@ impl Supervisor {
             let result = match self.send_datagram(message, file) {
                 Action::Return(count) => Ok(count as usize),
                 Action::Fail(errno) => Err(errno),
-                _ => internet::send_to(file, &read_buffers(message), &read_destination(message).0)
+                _ => internet::send_to(file, &read_buffers(message), &read_destination(message))
                     .map_err(|error| error.raw_os_error().unwrap_or(libc::EINVAL)),
             };
             match result {

@@ -13,7 +13,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::sockets::fail;
-use super::transfers::{PART_SIZE, has_access_mode, is_remote, without_blocking, write_without_blocking};
+use super::transfers::{PART_SIZE, has_access_mode, is_remote, write_without_blocking};
 use super::udp::is_internet_socket;
 use crate::supervisor::network::names;
 use crate::supervisor::thread::Call;
@@ -81,7 +81,7 @@ impl Supervisor {
         if !os::is_ready(&output, POLLOUT) {
             return Ok(self.wait_or_fail(call, output, POLLOUT, may_block));
         }
-        without_blocking(&input, || self.execute_without_blocking(call, &output)).map(|_| Action::Done)
+        os::without_blocking(&input, || self.execute_without_blocking(call, &output)).map(|_| Action::Done)
     }
 
     /// Begins or continues a `sendfile` from a regular file, of which `done` bytes have been sent.

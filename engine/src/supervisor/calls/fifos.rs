@@ -12,7 +12,6 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::file_names::Name;
-use super::transfers::{read_status_flags, set_status_flags};
 use crate::supervisor::clock::NEVER;
 use crate::supervisor::disk::identify;
 use crate::supervisor::thread::{Call, Event, State};
@@ -53,7 +52,7 @@ impl Supervisor {
             return Ok(Some(Action::Return(descriptor)));
         };
         if may_block {
-            set_status_flags(&file, read_status_flags(&file) & !libc::O_NONBLOCK);
+            os::set_status_flags(&file, os::read_status_flags(&file) & !libc::O_NONBLOCK);
         }
         let (pipe, is_writer) = (identify(&file.metadata()?), flags & libc::O_ACCMODE != libc::O_RDONLY);
         for thread in self.threads.iter_mut() {

@@ -10,7 +10,6 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
 
 use syscalls::Sysno;
 
@@ -27,8 +26,7 @@ pub(super) const BEFORE_RANGES: &str =
 
 /// Returns the flags of an open file, with those that a `pwritev2` adds for its own write.
 fn read_write_flags(call: &Call, file: &File) -> i32 {
-    // SAFETY: the call takes no pointer.
-    let mut flags = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) };
+    let mut flags = os::read_status_flags(file);
     let own_flags = if call.number == Sysno::pwritev2 { call.arguments[5] as i32 } else { 0 };
     if own_flags & SYNCHRONOUS_WRITE != 0 {
         flags |= libc::O_DSYNC;

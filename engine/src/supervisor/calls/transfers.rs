@@ -71,7 +71,7 @@ impl Supervisor {
         if let Some(action) = self.check_tcp_write(&file, size) {
             return Ok(action);
         }
-        let has_destination = !read_destination(call).0.is_empty();
+        let has_destination = !read_destination(call).is_empty();
         let is_ready = os::is_ready(&file, POLLOUT);
         if !is_ready && !has_room(&file) {
             if may_block && size > 0 && !has_access_mode(&file, libc::O_RDONLY) {
@@ -185,21 +185,12 @@ impl Supervisor {
     }
 
     pub(super) fn execute_without_blocking(&mut self, call: &Call, file: &File) -> io::Result<i64> {
-        without_blocking(file, || self.execute(call))
+        os::without_blocking(file, || self.execute(call))
     }
 }
 
-/// Sets `O_NONBLOCK` during an action. No other thread runs meanwhile, so the program cannot notice.
-pub(super) fn without_blocking<T>(file: &File, action: impl FnOnce() -> T) -> T {
-    let flags = read_status_flags(file);
-    set_status_flags(file, flags | libc::O_NONBLOCK);
-    let result = action();
-    set_status_flags(file, flags);
-    result
-}
-
 pub(super) fn write_without_blocking(mut file: &File, data: &[u8]) -> io::Result<usize> {
-    without_blocking(file, || file.write(data))
+    os::without_blocking(file, || file.write(data))
 }
 
 /// Moves the bytes that have arrived into the thread's memory. A pending error stays for the next call.
@@ -208,7 +199,7 @@ fn read_part(call: &Call, mut file: &File, address: u64, size: usize) -> io::Res
     if data.is_empty() {
         return if os::is_ready(file, POLLIN) { Ok(0) } else { Err(io::ErrorKind::WouldBlock.into()) };
     }
-    let count = without_blocking(file, || file.read(&mut data))?;
+    let count = os::without_blocking(file, || file.read(&mut data))?;
     call.thread.write(address, &data[..count]);
     Ok(count)
 }
@@ -261,7 +252,7 @@ fn is_stream(file: &File) -> bool {
 }
 
 pub(super) fn has_access_mode(file: &File, mode: i32) -> bool {
-    read_status_flags(file) & libc::O_ACCMODE == mode
+    os::read_status_flags(file) & libc::O_ACCMODE == mode
 }
 
 /// Returns the bytes that wait to be read (`FIONREAD`), or that the peer has not read (`TIOCOUTQ`).
@@ -270,14 +261,4 @@ pub(super) fn count_queued(file: &File, request: libc::Ioctl) -> usize {
     // SAFETY: both requests write one integer.
     unsafe { libc::ioctl(file.as_raw_fd(), request, &mut count) };
     count as usize
-}
-
-pub(super) fn read_status_flags(file: &File) -> i32 {
-    // SAFETY: the call takes no pointer.
-    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_GETFL) }
-}
-
-pub(super) fn set_status_flags(file: &File, flags: i32) {
-    // SAFETY: the call takes no pointer.
-    unsafe { libc::fcntl(file.as_raw_fd(), libc::F_SETFL, flags) };
 }

@@ -12,7 +12,7 @@ use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_UDP, SOL_SOCKET};
 use syscalls::Sysno;
 
 use super::Action;
-use super::descriptors::read_buffers;
+use super::descriptors::{read_buffers, read_flags};
 use super::sockets::{fail, read_encoded_address};
 use crate::supervisor::Supervisor;
 use crate::supervisor::network::names::{self, Name};
@@ -87,8 +87,7 @@ impl Supervisor {
 
     /// Handles `write`, `sendto` and the like. The kernel executes those that stay within the machine.
     pub(super) fn send_datagram(&mut self, call: &Call, file: &File) -> Action {
-        let (encoded, flags) = read_destination(call);
-        let Some(destination) = internet::decode(&encoded).or_else(|| internet::read_peer(file)) else {
+        let Some(destination) = find_destination(call, file) else {
             return Action::Execute;
         };
         let port = match self.ensure_port(file) {
@@ -106,7 +105,7 @@ impl Supervisor {
         if is_raw(file) || names::read_option(file, libc::SO_PROTOCOL) != IPPROTO_UDP {
             return self.deny("a protocol other than TCP and UDP between nodes", libc::ENETUNREACH);
         }
-        if flags & libc::MSG_MORE != 0 {
+        if read_flags(call) & libc::MSG_MORE != 0 {
             return self.deny("MSG_MORE on a datagram to another node", libc::EOPNOTSUPP);
         }
         let data = read_buffers(call);
@@ -130,14 +129,19 @@ fn is_for_many(destination: SocketAddr, own: Ipv4Addr) -> bool {
     destination.ip().is_multicast() || broadcasts.iter().any(|host| destination.ip() == *host)
 }
 
-/// Returns the encoded address of a call that sends, which is empty if it has none, and its flags.
-pub(super) fn read_destination(call: &Call) -> (Vec<u8>, i32) {
-    let [_, second, third, fourth, fifth, sixth] = call.arguments;
-    let ([place, size], flags) = match call.number {
-        Sysno::sendto => ([fifth, sixth], fourth),
+/// Returns the encoded address of a call that sends, which is empty if it has none.
+pub(super) fn read_destination(call: &Call) -> Vec<u8> {
+    let [_, second, _, _, fifth, sixth] = call.arguments;
+    let [place, size] = match call.number {
+        Sysno::sendto => [fifth, sixth],
         // A `msghdr` begins with the pointer to the address, and its length.
-        Sysno::sendmsg => (call.thread.read_words(second).unwrap_or([0, 0]).map(|word| word as u64), third),
-        _ => ([0, 0], 0),
+        Sysno::sendmsg => call.thread.read_words(second).unwrap_or([0, 0]).map(|word| word as u64),
+        _ => [0, 0],
     };
-    (read_encoded_address(call, place, size).unwrap_or_default(), flags as i32)
+    read_encoded_address(call, place, size).unwrap_or_default()
+}
+
+/// Returns where a datagram goes: to the call's address, or else to the socket's peer.
+pub(super) fn find_destination(call: &Call, file: &File) -> Option<SocketAddr> {
+    internet::decode(&read_destination(call)).or_else(|| internet::read_peer(file))
 }

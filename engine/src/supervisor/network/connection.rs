@@ -74,9 +74,8 @@ pub struct Connection {
 /// Returns the options that the transport needs, in the order of `_Timers` in `transport.py`.
 fn read_timers(entry: &Socket) -> [u32; 5] {
     let read = |option, default| entry.read_option(IPPROTO_TCP, option).map_or(default, |value| value as u32);
-    let keeps_alive = entry.read_option(SOL_SOCKET, libc::SO_KEEPALIVE).is_some_and(|value| value != 0);
     [
-        if keeps_alive { read(libc::TCP_KEEPIDLE, 7200) } else { 0 },
+        if entry.has_flag(libc::SO_KEEPALIVE) { read(libc::TCP_KEEPIDLE, 7200) } else { 0 },
         read(libc::TCP_KEEPINTVL, 75),
         read(libc::TCP_KEEPCNT, 9),
         read(libc::TCP_USER_TIMEOUT, 0),

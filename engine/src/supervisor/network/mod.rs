@@ -33,18 +33,13 @@ use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::ops::Range;
 
 use connection::{Connection, Failure};
 use names::Name;
 pub use segments::kind;
 
-const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
-
 pub struct Network {
     pub address: Ipv4Addr,
-    /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
-    last_port: u16,
     /// See `Rules`.
     pub has_tcp_states: bool,
     pub connections: BTreeMap<Name, Connection>,
@@ -62,7 +57,6 @@ impl Network {
         _ = std::fs::write("/proc/sys/net/unix/max_dgram_qlen", "512"); // the default of 10 would drop bursts
         Network {
             address,
-            last_port: EPHEMERAL_PORTS.end,
             has_tcp_states: false,
             connections: BTreeMap::new(),
             failures: BTreeMap::new(),
@@ -99,15 +93,8 @@ impl Network {
         if address.port() != 0 {
             return names::bind(socket, Name::local(address));
         }
-        for _ in EPHEMERAL_PORTS {
-            let next = self.last_port + 1;
-            self.last_port = if EPHEMERAL_PORTS.contains(&next) { next } else { EPHEMERAL_PORTS.start };
-            match names::bind(socket, Name::local(SocketAddrV4::new(*address.ip(), self.last_port))) {
-                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
-                result => return result,
-            }
-        }
-        Err(io::Error::from_raw_os_error(libc::EADDRINUSE))
+        self.sockets
+            .try_ports(|_, port| names::bind(socket, Name::local(SocketAddrV4::new(*address.ip(), port))))
     }
 
     /// Returns the name of the supervisor's socket that stands for `destination`, as the peer of `socket`.

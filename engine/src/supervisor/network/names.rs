@@ -109,13 +109,10 @@ pub fn bind(socket: &File, name: Name) -> io::Result<()> {
 /// Connects without waiting, even if the program has made the socket a blocking one.
 pub fn connect(socket: &File, name: Name) -> io::Result<()> {
     let (bytes, descriptor) = (name.encode(), socket.as_raw_fd());
-    unsafe {
-        let flags = libc::fcntl(descriptor, libc::F_GETFL);
-        libc::fcntl(descriptor, libc::F_SETFL, flags | libc::O_NONBLOCK);
-        let result = check(libc::connect(descriptor, bytes.as_ptr().cast(), ADDRESS_SIZE as u32) as isize);
-        libc::fcntl(descriptor, libc::F_SETFL, flags);
-        result.map(drop)
-    }
+    os::without_blocking(socket, || {
+        check(unsafe { libc::connect(descriptor, bytes.as_ptr().cast(), ADDRESS_SIZE as u32) } as isize)
+            .map(drop)
+    })
 }
 
 /// Connects a stream socket to a new socket of the supervisor that has this name, and returns the new one.

@@ -89,7 +89,8 @@ impl Socket {
         setting.value.get(4 * index..)?.first_chunk().copied().map(i32::from_ne_bytes)
     }
 
-    fn has_flag(&self, option: i32) -> bool {
+    /// Returns whether an option of `SOL_SOCKET` is on.
+    pub fn has_flag(&self, option: i32) -> bool {
         self.read_option(libc::SOL_SOCKET, option).is_some_and(|value| value != 0)
     }
 

@@ -1,7 +1,8 @@
 """Connections as in the plans before the rule `has_tcp_states`, which must still replay.
 
-Each segment arrives once and in order, since a lost one is sent again for ever. There are no buffers and no
-timeouts. A kill or a power loss resets all of a node's connections, and a paused node answers nothing.
+Each segment arrives once and in order, since a lost one is retransmitted without limit. There are no
+buffers or timeouts. A kill or a power loss resets all of a node's connections, and a paused node answers
+nothing.
 """
 
 from __future__ import annotations
@@ -72,9 +73,7 @@ class EarlyTransport:
 
     def _transmit(self, flow: _Flow, envelope: Envelope) -> Message:
         """Send a segment once, and return its entry in the trace, whose `fate` shows whether it was lost."""
-        index = len(self._network.messages)
-        self._network.send(envelope.src, envelope)
-        message = self._network.messages[index]
+        message = self._network.send(envelope.src, envelope)
         flow.missing[envelope.body["number"]] = envelope, message
         return message
 

@@ -182,22 +182,17 @@ class Transport:
 
     def _enqueue(self, end: _End, segment: Segment) -> None:
         envelope = build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end)
+        message = self._network.send(end.name, envelope)
         end.unacknowledged.append(
-            _Unacknowledged(end.sent, len(segment.data), envelope, self._events.now, self._transmit(envelope))
+            _Unacknowledged(end.sent, len(segment.data), envelope, self._events.now, message)
         )
         end.sent += 1
         self._start_timer(end)
 
-    def _transmit(self, envelope: Envelope) -> Message:
-        """Send a segment once, and return its entry in the trace."""
-        index = len(self._network.messages)
-        self._network.send(envelope.src, envelope)
-        return self._network.messages[index]
-
     def _send_reset(self, end: _End) -> None:
         segment = Segment(Kind.RESET, end.address, end.peer_address)
         envelope = build_envelope(end.name, end.peer_name, segment, end.sent, end.delivered, origin=end)
-        end.last_reset = self._transmit(envelope)
+        end.last_reset = self._network.send(end.name, envelope)
 
     def _remove(self, end: _End) -> None:
         end.is_gone = True
@@ -325,7 +320,7 @@ class Transport:
             return
         for segment in end.unacknowledged:
             if segment.message.fate != "pending" and not (peer and peer.has(segment.number)):
-                segment.message = self._transmit(segment.envelope)
+                segment.message = self._network.send(end.name, segment.envelope)
                 if segment.message.fate == "partitioned" or not peer:
                     break
         self._start_timer(end)
