@@ -25,28 +25,26 @@ records that error for the caller to raise.
 
 from __future__ import annotations
 
-import re
-import signal
 import socket
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import cache
 from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final, cast
+from typing import Final, cast
 
 from dscheck.harness.plan import to_nanoseconds
 from dscheck.recording.network.hosts import Host, Network
 from dscheck.recording.processes import Server
-from dscheck.recording.runtime import REAL, Runtime, get_runtime, use_runtime
+from dscheck.recording.runtime import Runtime, get_runtime
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.machines.program import Program
 from dscheck.simulation.servers.files import SystemFolder
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.segments import Address, pack_host
+from dscheck.simulation.servers.server import LATE_COMMAND, SimulatedServer
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.servers.tasks import Tasks
 from dscheck.simulation.servers.world import ServerWorld
@@ -54,10 +52,9 @@ from dscheck.simulation.settings import Settings
 
 _FIRST_PORT: Final = 20_001
 _OWN_SOCKET: Final = "opens a socket of its own; connect with `open_connection(host, address, port)`"
-_LATE_COMMAND: Final = "runs a command while its servers are running"
 _BYPASSES: Final = {
     **dict.fromkeys(("socket.connect", "socket.sendto"), _OWN_SOCKET),
-    **dict.fromkeys(("subprocess.Popen", "os.system"), _LATE_COMMAND),
+    **dict.fromkeys(("subprocess.Popen", "os.system"), LATE_COMMAND),
 }
 """The reason for refusing each of these audit events of Python."""
 
@@ -106,7 +103,7 @@ class SimulatedRuntime(Runtime):
     def choose_server_class(self, requested: type) -> type:
         if requested is not Server:
             self.refusals.refuse(f"has its own kind of server, {requested.__name__}; use `Server` itself")
-        return _SimulatedServer
+        return SimulatedServer
 
 
 @cache
@@ -119,7 +116,7 @@ def _install_guard() -> None:
 
     def check(event: str, _: object) -> None:
         if event in _BYPASSES and isinstance(runtime := get_runtime(), SimulatedRuntime):
-            is_allowed = _BYPASSES[event] == _LATE_COMMAND and not runtime.world.nodes  # such as `--version`
+            is_allowed = _BYPASSES[event] == LATE_COMMAND and not runtime.world.nodes  # such as `--version`
             if not is_allowed:
                 runtime.refusals.refuse(_BYPASSES[event])
 
@@ -131,7 +128,6 @@ class _SimulatedHost(Host):
 
     def __init__(self, runtime: SimulatedRuntime, number: int) -> None:
         self._runtime, self.number = runtime, number
-        self.node_name = runtime.world.settings.node_names[number - 1]
         self.address = socket.inet_ntoa(pack_host(number))
 
     def connect(self, address: str, port: int, timeout: float) -> socket.socket:
@@ -142,73 +138,3 @@ class _SimulatedHost(Host):
                 f"connects to {address}; use the `address` of one of `self.network.hosts`"
             )
         return cast("socket.socket", self._runtime.world.client_host.connect(Address(number, port), timeout))
-
-
-class _SimulatedServer(Server):
-    """A server on a simulated machine. Once it has started, only faults stop and restart it.
-
-    If it exits, the run ends, so the system's code never sees it as ended (`_has_ended`). Of the inherited
-    fields, `_settings` has additional environment variables, and `_should_run` is true once it has started.
-    """
-
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, **options)
-        self._runtime = cast("SimulatedRuntime", get_runtime())
-
-    def start(self) -> None:
-        runtime, folder = self._runtime, self._runtime.folder
-        if not isinstance(self._host, _SimulatedHost):
-            runtime.refusals.refuse("starts a `Server` without a `host`; pass one of `self.network.hosts`")
-        if self._should_run or runtime.is_set_up:
-            runtime.refusals.refuse("starts a server after its setup, or twice")
-        real = Program.resolve(self._command, self._settings)
-        variables = {name: folder.translate(value) for name, value in real.environment.items()}
-        program = Program(tuple(map(folder.translate, real.command)), variables)
-        user = self._user and (self._user.pw_uid, self._user.pw_gid)
-        runtime.world.start_server(self._host.number, program, user, folder.read())
-        self._should_run = True
-
-    def run(self, seconds: float) -> int | None:
-        """Run a setup command in real time, and return its exit status.
-
-        If an earlier run has executed the same commands, `run_once` only repeats their changes to the folder.
-        """
-        if self._runtime.world.nodes:
-            self._runtime.refusals.refuse(_LATE_COMMAND)
-        with use_runtime(REAL):
-            real = Server(self._command, self._log, self._user and self._user.pw_name, None, self._settings)
-            return self._runtime.folder.run_once(self._command, lambda: real.run(seconds))
-
-    def wait_until(self, is_ready: Callable[[], bool], goal: str = "it to respond") -> None:
-        """Wait until `is_ready`. `goal` describes that condition for the error message.
-
-        A system counts its nodes from 1, but a simulation's reports name them from n0. So "node 1" in `goal`
-        is replaced by "n0".
-        """
-        if isinstance(host := self._host, _SimulatedHost):
-            goal = re.sub(rf"\bnode {host.number}\b", host.node_name, goal)
-        super().wait_until(is_ready, goal)
-
-    def read_log(self) -> str:
-        with suppress(KeyError, AttributeError):  # it has not started
-            chunks = self._runtime.world.nodes[cast("_SimulatedHost", self._host).node_name].log
-            return b"".join(chunk.data for chunk in chunks).decode(errors="replace")
-        return ""
-
-    @property
-    def _has_ended(self) -> bool:
-        return False
-
-    def kill(self) -> None:
-        """Refuse to stop a server that should run. After a failed start, there is nothing to stop.
-
-        The refusal is only noted. So it has no effect when the system shuts down after the run.
-        """
-        if self._should_run:
-            self._runtime.refusals.note("stops a server itself")
-
-    def stop(self, by: signal.Signals) -> None:
-        self.kill()
-
-    def paused(self) -> AbstractContextManager[None]:  # type: ignore[override]
-        self._runtime.refusals.refuse("pauses a server itself")
