@@ -16,6 +16,7 @@ from dscheck.specifications.catalogue import SPECIFICATIONS
 
 DATA_TYPE_NAMES = list(dict.fromkeys((*SPECIFICATIONS, *DATA_TYPES)))
 LEVELS = [form for names in NAMES.values() for name in names for form in BOUNDED.get(name, [name])]
+LEVELS.remove("durable")  # its cells are each row's `lost`
 MILLISECOND = 1_000_000
 
 
@@ -95,3 +96,18 @@ def test_a_lost_write_is_found_or_the_check_is_listed_as_left_out(datatype, save
     assert check(row.lost).weakest_violated == ("durable",)
     assert check(row.correct).verdict is Verdict.HOLDS
     assert check(row.lost[:-1]).verdict is Verdict.UNDECIDED
+
+
+@pytest.mark.sampled(5)
+@pytest.mark.parametrize("datatype", DATA_TYPE_NAMES)
+def test_durable_on_request_passes_only_whole_final_reads_that_follow_a_write(datatype, save):
+    def check(calls):
+        return decide(save(calls, whole_final_reads=True), "durable")
+
+    row = ROWS[datatype]
+    assert {decide(save(row.correct), "durable"), check(row.blind)} == {"undecided"}
+    if row.lost is None:
+        assert check(row.correct) == "undecided"
+    else:
+        assert (check(row.correct), check(row.lost)) == ("holds", "violated")
+        assert {check(row.lost[:-1]), check(row.lost[-1:])} == {"undecided"}

@@ -7,7 +7,7 @@ import pytest
 from dscheck.common.limits import Budget, Limits
 from dscheck.harness.plan import SECOND, CallStep, FaultStep, Plan
 from dscheck.simulation.machines.program import Program
-from dscheck.simulation.search.trial import Runner, Setup
+from dscheck.simulation.search.trial import Runner, Setup, Trial
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.workloads import find_workload
 from simulation.fake_machines import Echo, FakeHost, Json
@@ -31,21 +31,31 @@ class Durable(Volatile):
         self.server = self.machine.programs[0].server
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("node", "fault", "anomalies"),
-    [(Volatile, "kill", {"lost write"}), (Durable, "kill", set()), (Volatile, "pause", set())],
-)
-def test_a_crash_must_not_lose_a_write(node: type[Echo], fault: str, anomalies: set[str]) -> None:
+def attempt(node: type[Echo], fault: str, level: str, nodes: int = 3) -> Trial:
     calls = [CallStep(number, "n0", number) for number in range(4)]
     plan = Plan(0, (*calls, FaultStep(SECOND, fault, SECOND, ("n0",))))
     setup = Setup(
         program=Program.__new__(Program),  # a fake host runs none
         variables={},
         workload=find_workload("txn-list-append"),
-        settings=Settings(),
-        consistency=("read-uncommitted",),
+        settings=Settings(nodes=nodes),
+        consistency=(level,),
         real_time=False,
     )
-    trial = Runner(setup, FakeHost(node), "").attempt(plan, Budget(Limits()))
+    return Runner(setup, FakeHost(node), "").attempt(plan, Budget(Limits()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("node", "fault", "anomalies"),
+    [(Volatile, "kill", {"lost write"}), (Durable, "kill", set()), (Volatile, "pause", set())],
+)
+def test_a_crash_must_not_lose_a_write(node: type[Echo], fault: str, anomalies: set[str]) -> None:
+    trial = attempt(node, fault, "read-uncommitted")
     assert (trial.status, trial.check.signature) == ("failed" if anomalies else "passed", anomalies)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("node", "status"), [(Volatile, "failed"), (Durable, "passed")])
+def test_durable_can_be_requested_alone(node: type[Echo], status: str) -> None:
+    assert attempt(node, "kill", "durable", nodes=1).status == status

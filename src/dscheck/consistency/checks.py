@@ -39,6 +39,7 @@ from dscheck.consistency.deliveries import check as deliveries
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.doubts.ignored_operations import check_with_ignored, mark_left_out
 from dscheck.consistency.doubts.tested_writes import list_unread_keys
+from dscheck.consistency.durability.check import check_durable_level
 from dscheck.consistency.family_checks import FamilyChecks
 from dscheck.consistency.interpretation.passes import Interpretation
 from dscheck.consistency.isolation import bank, timestamps
@@ -53,7 +54,7 @@ from dscheck.consistency.level_result import (
     mark_unchecked,
     undecided_if_holds,
 )
-from dscheck.consistency.levels import IMPLICATIONS, REGISTER_IMPLICATIONS, Family, resolve
+from dscheck.consistency.levels import DURABLE, IMPLICATIONS, REGISTER_IMPLICATIONS, Family, resolve
 from dscheck.consistency.operation_formatting import format_value
 from dscheck.consistency.sessions.registers import check as sessions
 from dscheck.histories.capture.watched_calls import MEMBERSHIP
@@ -211,6 +212,9 @@ class HistoryChecks:
                 f"only to transactions: request linearizable, or leave {format_option('consistency')} out"
             )
         results: list[LevelResult] = []
+        if (durable := resolve(DURABLE)) in requested:  # it does not use its family's checker
+            requested.remove(durable)
+            results.append(check_durable_level(self._interpretation))
         for family in Family:
             names = [name for name, level_family in requested if level_family is family]
             if family is Family.OBJECTS:  # its checker takes one level at a time

@@ -44,6 +44,8 @@ class Family(Enum):
     """Convergence, absence of loss, and availability."""
 
 
+DURABLE: Final = "durable"
+"""The final reads show every acknowledged write. `durability` checks it, also beside any other level."""
 ALIASES: Final = {
     "lin": "linearizable",
     "linearizability": "linearizable",
@@ -70,7 +72,7 @@ NAMES: Final[Mapping[Family, tuple[str, ...]]] = {
     Family.TRANSACTIONS: (*isolation_levels.LEVELS, *timestamps.LEVELS, *BANK_LEVELS),
     Family.SESSIONS: tuple(sessions.LEVELS),
     Family.DELIVERIES: deliveries.LEVELS,
-    Family.REPLICATION: replication.LEVELS,
+    Family.REPLICATION: (*replication.LEVELS, DURABLE),
 }
 """The levels of each family, without bounds."""
 MEASURING_LEVELS: Final = ("bounded-staleness",)
@@ -112,7 +114,7 @@ def resolve(name: str) -> tuple[str, Family]:
         return plain, Family.OBJECTS
     if plain in deliveries.LEVELS:
         return plain, Family.DELIVERIES
-    if replication.is_supported(plain):
+    if plain == DURABLE or replication.is_supported(plain):
         return plain, Family.REPLICATION
     if (level := isolation_levels.canonicalize(plain)) in isolation_levels.LEVELS:
         return level, Family.TRANSACTIONS

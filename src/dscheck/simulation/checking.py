@@ -23,9 +23,15 @@ from dscheck.consistency.data_types.data_type import MinimalTest
 from dscheck.consistency.data_types.registry import get_data_type
 from dscheck.consistency.doubts.vacuity import measure_activity
 from dscheck.consistency.interpretation.passes import Decisions
+from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import OK
-from dscheck.simulation.final_reads import add_lost_writes, discount_unsettled, must_be_durable
+from dscheck.simulation.final_reads import (
+    add_lost_writes,
+    declare_final_reads,
+    discount_unsettled,
+    must_be_durable,
+)
 from dscheck.simulation.levels import choose_levels, read_history, verify_at_levels
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WorkloadFactory
@@ -69,6 +75,8 @@ def check_run(
     # `outcomes` counts the recorded calls.
     if run.outcomes:
         history, levels = read_history(run.history), choose_levels(workload_factory, consistency)
+        if DURABLE in levels:
+            history = declare_final_reads(history, run, workload_factory)
         verification = verify_at_levels(history, workload_factory, levels, seconds)
         # The run was stopped at a limit, or its history marks no read as final.
         if run.limit or (workload_factory.needs_settling and history.final is None):

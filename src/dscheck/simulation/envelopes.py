@@ -28,6 +28,8 @@ class Envelope(NamedTuple):
     body: dict[str, Any]
     line: bytes
     """The message as JSON. Like Maelstrom, dscheck encodes it again, so the sender's formatting is lost."""
+    data: bytes = b""
+    """The bytes of a real server's message, which `line` only describes."""
 
 
 def is_client(name: str) -> bool:

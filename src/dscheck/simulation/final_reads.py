@@ -17,9 +17,10 @@ from dscheck.consistency.doubts.clock_resolution import needs_real_time
 from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import undecided_if_violated
+from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
-from dscheck.histories.history import History
+from dscheck.histories.history import WHOLE_FINAL_READS, History
 from dscheck.simulation.levels import choose_levels
 from dscheck.simulation.settings import RESTARTS
 from dscheck.simulation.trace import Run
@@ -48,16 +49,30 @@ def discount_unsettled(verification: Verification) -> Verification:
 def must_be_durable(run: Run, workload_factory: WorkloadFactory, levels: Sequence[str]) -> bool:
     """Whether a crash may have lost a write that the levels overlook, and the final reads must show it.
 
-    A level with real time detects such a loss by itself. In three cases, the final reads may rightly lack a
-    write: the nodes did not recover (`recovery_doubts`); the workload is a user's, whose final read may be
-    partial; or the nodes use a weak service, which may return stale values indefinitely.
+    A level with real time detects such a loss by itself, and so does `durable`.
     """
     has_crash = any(fault.has_struck and fault.kind in RESTARTS for fault in run.faults)
-    if not has_crash or run.recovery_doubts or workload_factory.source not in WORKLOADS:
+    if not has_crash or DURABLE in levels or any(map(needs_real_time, levels)):
         return False
-    if any(map(needs_real_time, levels)):
+    return _has_whole_final_reads(run, workload_factory)
+
+
+def _has_whole_final_reads(run: Run, workload_factory: WorkloadFactory) -> bool:
+    """Whether settled final reads have to show every write.
+
+    In three cases they may rightly lack one: the nodes did not recover (`recovery_doubts`); the workload is a
+    user's, whose final read may be partial; or the nodes use a weak service, which may return stale values
+    indefinitely.
+    """
+    if run.recovery_doubts or workload_factory.source not in WORKLOADS:
         return False
     return not any(message.receiver in _WEAK_SERVICES for message in run.messages)
+
+
+def declare_final_reads(history: History, run: Run, workload_factory: WorkloadFactory) -> History:
+    """Add the hint that a request for `durable` needs, if it is true of this run."""
+    is_whole = not run.limit and _has_whole_final_reads(run, workload_factory)
+    return replace(history, hints={**history.hints, WHOLE_FINAL_READS: is_whole})
 
 
 def add_lost_writes(verification: Verification, history: History, levels: Sequence[str]) -> Verification:
@@ -82,6 +97,10 @@ def find_settling_variant(
         return None
     if not must_be_durable(run, workload_factory, choose_levels(workload_factory, consistency)):
         return None
+    return add_settling(workload_factory)
+
+
+def add_settling(workload_factory: WorkloadFactory) -> WorkloadFactory:
     return _SettlingFactory(*(getattr(workload_factory, field.name) for field in fields(workload_factory)))
 
 

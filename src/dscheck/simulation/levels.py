@@ -17,7 +17,7 @@ from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.consistency.interpretation.workloads import ELLE_NAMES
-from dscheck.consistency.levels import resolve
+from dscheck.consistency.levels import DURABLE, resolve
 from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
@@ -57,6 +57,11 @@ def choose_levels(workload_factory: WorkloadFactory, consistency: Sequence[str])
         raise DscheckError(
             f"{workload_factory.name} does not wait for replicas before a final read, which the level "
             "eventual needs: choose another level, or a workload with `finish` and `needs_settling = True`"
+        )
+    if DURABLE in levels and not (workload_factory.source in WORKLOADS and workload_factory.has_final_read):
+        raise DscheckError(
+            f"{workload_factory.name} is not known to read all data at the end, which the level durable "
+            "needs: choose another level, or a built-in workload with a final read"
         )
     return tuple(dict.fromkeys(levels))
 

@@ -50,6 +50,10 @@ MAX_DELAY: Final = 2 * SECOND
 _RELEASE_TIME: Final = 15 * MILLISECOND
 """Held messages arrive between one and three times this long after the end of their fault."""
 _FLAG_TEXTS: Final = ("false", "true")
+_KEPT_MESSAGE_BYTES: Final = 1 << 20
+"""Of a longer message of a server, the trace has only the start."""
+_KEPT_RUN_BYTES: Final = 64 << 20
+"""Beyond this total, the oldest messages lose their data."""
 
 
 class Packet(NamedTuple):
@@ -147,6 +151,8 @@ class Network:
         self._requests: dict[tuple[str, str, str], list[_Request]] = {}
         """For each requester, server and `msg_id`, the requests that await a reply, oldest first."""
         self.messages: list[Message] = []
+        self._kept_bytes = self._first_with_data = 0
+        """The size of the messages' `data`, and the index before which all have lost it."""
         self.on_send: Callable[[Message], None] | None = None
         """Called for each message that is not from or to a client, before a fault can affect it."""
         self.last_late_arrival = 0
@@ -213,8 +219,20 @@ class Network:
         if len(self.messages) >= self._limit:
             raise RunEnded(explain_message_limit(self.messages, self._settings, self.latency))
         kind = classify_message(envelope.body)
-        self.messages.append(Message(sender, envelope.dest, envelope.line, self._events.now, kind=kind))
-        return self.messages[-1]
+        message = Message(sender, envelope.dest, envelope.line, self._events.now, kind=kind)
+        self.messages.append(message)
+        if envelope.data:
+            self._keep_data(message, envelope.data)
+        return message
+
+    def _keep_data(self, message: Message, data: bytes) -> None:
+        message.data = data[:_KEPT_MESSAGE_BYTES]
+        self._kept_bytes += len(message.data)
+        while self._kept_bytes > _KEPT_RUN_BYTES:
+            oldest = self.messages[self._first_with_data]
+            self._kept_bytes -= len(oldest.data)
+            oldest.data = b""
+            self._first_with_data += 1
 
     def _draw_latency(self, link: Link) -> int:
         if self._distribution == "constant":

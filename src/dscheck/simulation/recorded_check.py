@@ -33,7 +33,7 @@ from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.findings import CRASH_FREE
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import INTERRUPT_REASON, LevelResult, mark_unchecked
-from dscheck.consistency.levels import IMPLICATIONS, resolve, select_strongest, select_weakest
+from dscheck.consistency.levels import DURABLE, IMPLICATIONS, resolve, select_strongest, select_weakest
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
@@ -89,6 +89,8 @@ def check_run(
     """
     history = run if isinstance(run, History) else read(run)
     limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
+    if workload_level and resolve(workload_level)[0] == DURABLE:
+        return verify(history, consistency=[DURABLE], time=limit)
     durability = _check_durability(history, workload_level or find_consistency_name(system, level))
     if durability.violation:  # it already decides the verdict, so the other checks get little time
         limit = min(limit, _choose_side_limit(history))

@@ -12,9 +12,12 @@ violation.
 from __future__ import annotations
 
 import json
+import re
+from base64 import b64encode
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
 from dscheck.harness.environment import Fault
@@ -29,6 +32,8 @@ A `delayed` message was made late by a fault, and a `duplicated` one is the extr
 `dropped` or `partitioned` message was lost to that kind of fault. With `down`, the receiver was killed. A
 `pending` message was still on its way at the end.
 """
+
+_CONTROL_BYTE: Final = re.compile(rb"[\0-\x08\x0b\x0c\x0e-\x1f]")
 
 
 @dataclass(slots=True)
@@ -45,11 +50,23 @@ class Message:
     """The `type` of its body, followed by its flags, such as `vote granted=true`."""
     is_late_reply: bool = False
     """Whether it answers a request that the receiver sent before it was killed and restarted."""
+    data: bytes = b""
+    """The bytes of a real server's message, as far as the `Network` keeps them. The digest omits them."""
 
     def to_json_line(self) -> bytes:
         """Return a line of messages.jsonl. `line` is JSON already, so it is spliced in without parsing."""
         fields = {name: getattr(self, name) for name in ("sent", "received", "fate", "sender")}
+        if self.data:
+            fields |= _encode_data(self.data)
         return b'%b, "message": %b}\n' % (json.dumps(fields).encode()[:-1], self.line.strip())
+
+
+def _encode_data(data: bytes) -> dict[str, str]:
+    """Return the JSON field for a message's bytes: `data` if they are text, and otherwise `base64`."""
+    if not _CONTROL_BYTE.search(data):
+        with suppress(UnicodeDecodeError):
+            return {"data": data.decode()}
+    return {"base64": b64encode(data).decode()}
 
 
 class DiskEvent(NamedTuple):

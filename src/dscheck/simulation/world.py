@@ -137,7 +137,7 @@ class MaelstromWorld(World):
     def _deliver(self, packet: Packet) -> None:
         # `sender` has sent the packet. The field `src` may name another, if the message was forwarded.
         sender, now = packet.message.sender, self.events.now
-        src, dest, body, _ = packet.envelope
+        src, dest, body, *_ = packet.envelope
         if node := self.nodes.get(dest):
             node.receive(packet)
             if not node.is_running and is_client(sender):

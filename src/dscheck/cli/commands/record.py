@@ -28,7 +28,7 @@ from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.options.server_settings import parse_server_settings
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import write_text
-from dscheck.cli.output.formats import VERIFICATION_JUNIT, Output, Outputs, render_json
+from dscheck.cli.output.formats import JSON, VERIFICATION_JUNIT, Output, Outputs, render_json
 from dscheck.cli.output.progress import progress_option
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
@@ -55,12 +55,20 @@ _fault_option: Final = partial(option, "Faults by commands", show_default=True)
 _workload_option: Final = partial(option, "Workload", show_default=True)
 _simulation_option: Final = partial(option, "Simulated time")
 _output_option: Final = partial(option, "Output")
-_outputs: Final = Outputs(Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT))
+_outputs: Final = Outputs(
+    Output(
+        "json",
+        "Write the full result as JSON, by default to standard output; implies --verify.",
+        JSON,
+        is_file_optional=True,
+    ),
+    Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT),
+)
 
 _ONLY_SIMULATED_FAULTS: Final = tuple(fault for fault in SIMULATED_FAULTS if fault not in FAULTS)
 _ONLY_SIMULATED_OPTIONS: Final = ("runs", "consistency", "shrink", "workers", "progress")
 _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names", "processes")
-_UNCHECKED: Final = {"verify": False, "strict": False, "output_junit": False}
+_UNCHECKED: Final = {"verify": False, "strict": False, "output_json": False, "output_junit": False}
 """The case in which the history is not checked: each of these options would imply a check."""
 
 _OPTIONS: Final = (

@@ -25,7 +25,7 @@ from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import OptionError
 from dscheck.common.spelling import suggest
-from dscheck.simulation.search.folder import save_run
+from dscheck.simulation.search.folder import save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_option
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.result import Simulation
@@ -193,7 +193,7 @@ def run_simulation(
     that turns the progress line on or off.
     """
     try:
-        with progress_line(progress, _format_progress) as on_progress:
+        with saving_failed_start(None), progress_line(progress, _format_progress) as on_progress:
             result = start(progress=on_progress, **options)
     except OptionError as error:
         raise click.UsageError(str(error)) from None

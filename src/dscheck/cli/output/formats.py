@@ -46,6 +46,9 @@ class Output(NamedTuple):
     It is imported only if the output is requested, to keep start-up fast.
     """
 
+    is_file_optional: bool = False
+    """Whether the option alone stands for standard output."""
+
     def render(self, outcome: Any) -> str | None:
         module, _, name = self.writer.partition(":")
         text: str | None = getattr(import_module(module), name)(outcome)
@@ -104,7 +107,10 @@ class Outputs:
         # Decorators apply from the bottom up, so this keeps the declared order in `--help`.
         for output in reversed(self._outputs):
             names = (f"{_PREFIX}{output.name}", f"--{output.name}")
-            function = option("Output", *names, type=path_type, metavar="FILE", help=output.help)(function)
+            value: dict[str, Any] = {"metavar": "FILE"}
+            if output.is_file_optional:
+                value = {"metavar": "[FILE]", "is_flag": False, "flag_value": "-"}
+            function = option("Output", *names, type=path_type, help=output.help, **value)(function)
         return function
 
     def pop_files(self, options: dict[str, Any], *, inputs: Iterable[Path] = ()) -> dict[str, Path]:

@@ -5,8 +5,8 @@
     bob   r(x) = nil, a *final read*: it is marked as taken after the system had healed
 
 The write is lost. Yet the history is serializable, since a level without real time can order bob before ann.
-So a history whose final reads cover all keys must also be `durable`. That level is listed only if it is
-violated.
+So a history whose final reads cover all keys must also be `durable`. Unless it was requested, that
+level is listed only if it is violated.
 
 A missing write may only be late. It counts as lost if every final read of its key lacks it, and it is *due*:
 a fault has ended since it began, or the system has had ample time to show it. Otherwise it causes a doubt,
@@ -41,15 +41,15 @@ from dscheck.consistency.durability.cells import Cell, has_cells, list_cells
 from dscheck.consistency.durability.losses import LossFinder
 from dscheck.consistency.durability.timeline import Loss
 from dscheck.consistency.interpretation.passes import Interpretation
-from dscheck.consistency.level_result import Anomaly, LevelResult, Witness
-from dscheck.consistency.levels import IMPLICATIONS, resolve
+from dscheck.consistency.level_result import Anomaly, LevelResult, Witness, mark_unchecked
+from dscheck.consistency.levels import DURABLE, IMPLICATIONS, Family, resolve
 from dscheck.consistency.operation_formatting import format_size, format_value
 from dscheck.consistency.verification import Verification
 from dscheck.histories.history import NEVER, OK, History
 from dscheck.specifications.catalogue import is_own
 
-DURABLE: Final = "durable"
 _ANOMALY: Final = "lost write"
+_ALGORITHM: Final = "comparison of the final reads with the acknowledged writes"
 _SETTLE_NS: Final = 1_000_000_000
 """The time that `record` gives a cluster to settle."""
 _AMPLE_NS: Final = 10 * _SETTLE_NS
@@ -116,8 +116,7 @@ class Durability(NamedTuple):
 
 def include_durability(interpretation: Interpretation, result: Verification) -> Verification:
     """Add the findings on durability to a result, if its history declares complete final reads."""
-    metadata = interpretation.history.metadata
-    if not metadata.has_whole_final_reads:
+    if not interpretation.history.metadata.has_whole_final_reads or DURABLE in result.requested_levels:
         return result
     # Without real time, this level compares the final reads with the writes.
     substitute = get_data_type(result.datatype).final_read_level
@@ -125,14 +124,53 @@ def include_durability(interpretation: Interpretation, result: Verification) -> 
     if not result.history.ordered_in_time and substitute in counted:
         return result
     levels = result.requested_levels
-    if not interpretation.decisions.levels and metadata.promised_level:
-        # No level was chosen, so use the one that the recorded system promised, such as
-        # `postgres:serializable`. The loop tries `serializable` and then the whole name, and keeps the last
-        # that it can resolve.
-        for name in (metadata.promised_level.rpartition(":")[2], metadata.promised_level):
-            with suppress(DscheckError):
-                levels = (resolve(name)[0],)
+    if not interpretation.decisions.levels:
+        levels = _list_promised(interpretation.history) or levels
     return check_durability(interpretation, levels).add_to(result)
+
+
+def _list_promised(history: History) -> tuple[str, ...]:
+    """Return the level that the recorded system promised, such as `postgres:serializable`, if it is known."""
+    promised = history.metadata.promised_level or ""
+    for name in (promised, promised.rpartition(":")[2]):
+        with suppress(DscheckError):
+            return (resolve(name)[0],)
+    return ()
+
+
+def check_durable_level(interpretation: Interpretation) -> LevelResult:
+    """Return the result of `durable` as a requested level, which holds only if nothing is in doubt.
+
+    Which writes may overwrite each other follows from the level that the system promised, if any.
+    """
+    history, datatype = interpretation.history, interpretation.decisions.datatype
+    if history.final is None or not history.metadata.has_whole_final_reads:
+        return mark_unchecked(DURABLE, "it needs final reads of all data, and the hint whole_final_reads")
+    # A delivery guarantee would exempt a queue from the comparison.
+    levels = [level for level in _list_promised(history) if resolve(level)[1] is not Family.DELIVERIES]
+    if datatype == "bank" and "read-uncommitted" in levels:
+        return mark_unchecked(DURABLE, "at read-uncommitted, a wrong balance does not show a lost write")
+    found = check_durability(interpretation, levels)
+    if found.violation:
+        return found.violation
+    if found.left_out:
+        return mark_unchecked(DURABLE, found.left_out[0].reason)
+    return LevelResult(
+        level=DURABLE,
+        verdict=Verdict.UNDECIDED if found.doubts else Verdict.HOLDS,
+        covered="; ".join([format_size(history), *(doubt.reason for doubt in found.doubts)]),
+        algorithm=_ALGORITHM,
+        warnings=found.warnings,
+        vacuous=not found.doubts and not _has_acknowledged_write(history, datatype),
+    )
+
+
+def _has_acknowledged_write(history: History, datatype: str) -> bool:
+    data_type = get_data_type(datatype)
+    if _DELIVERY in data_type.guarantees:
+        return not data_type.check_guarantees(history, [_DELIVERY], Limits())[0].vacuous
+    writes = (write for cell in list_cells(history, datatype).cells for write in cell.writes)
+    return any(history.outcome[write.row] == OK and not write.is_optional for write in writes)
 
 
 def check_durability(
@@ -316,6 +354,6 @@ def _report(history: History, loss: Loss, count: int) -> LevelResult:
         level=DURABLE,
         verdict=Verdict.VIOLATED,
         covered=format_size(history),
-        algorithm="comparison of the final reads with the acknowledged writes",
+        algorithm=_ALGORITHM,
         anomalies=(anomaly,),
     )

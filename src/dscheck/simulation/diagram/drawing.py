@@ -257,7 +257,9 @@ def _describe_message(event: MessageEvent) -> _Note:
     if message.received is not None:
         timing += f", received at {message.received / SECOND:.6f} s"
     suffix = f" ({remark})" if remark else ""
-    line = _fit(message.line.decode(errors="replace"), _TOOLTIP_CHARS)
+    # The data of a server's message is shown as a literal of Python, which escapes binary bytes.
+    content = repr(message.data[:_TOOLTIP_CHARS]) if message.data else message.line.decode(errors="replace")
+    line = _fit(content, _TOOLTIP_CHARS)
     css_class: str = "lost" if state == "lost" else message.fate
     if event.is_witness:
         css_class += " witness"

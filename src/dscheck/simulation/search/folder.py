@@ -17,6 +17,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple, TypeVar
@@ -32,7 +33,7 @@ from dscheck.harness.plan import PLAN_FILE, Plan
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.failed_run import describe_steps
 from dscheck.simulation.search.result import Simulation
-from dscheck.simulation.search.starting import check_process_arguments
+from dscheck.simulation.search.starting import FailedStart, StartError, check_process_arguments
 from dscheck.simulation.search.trial import Setup, Trial
 from dscheck.simulation.settings import Settings
 from dscheck.simulation.topologies import TOPOLOGIES
@@ -105,6 +106,25 @@ def save_run(result: _Result, path: Path | None = None) -> _Result:
     return saved
 
 
+@contextmanager
+def saving_failed_start(path: Path | None) -> Iterator[None]:
+    """If the nodes cannot start, write their logs to a new folder, by default NAME-start, and say so."""
+    try:
+        yield
+    except StartError as error:
+        if (start := error.unsaved) is None:
+            raise
+        path = path or Path(f"{start.name}-start")
+        try:
+            with create_folder(path, numbered=os.path.lexists(path)) as folder:
+                _write_output(folder, start)
+                _write_files(folder, start)
+            remark = f"the nodes' logs, messages and files are in {folder}"
+        except (OSError, DscheckError) as problem:
+            remark = f"the logs were not saved: {problem}"
+        raise StartError(*error.args, remark) from None
+
+
 def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
     run = trial.run
     stored = {
@@ -123,13 +143,17 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
     }
     (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
     (folder / "history.jsonl").write_bytes(run.history)
+    _write_output(folder, run)
+
+
+def _write_output(folder: Path, run: Run | FailedStart) -> None:
     with (folder / "messages.jsonl").open("wb") as file:
         file.writelines(map(Message.to_json_line, run.messages))
     for node, log in run.logs.items():
         (folder / f"{node}.log").write_bytes(log)
 
 
-def _write_files(folder: Path, run: Run) -> dict[str, str]:
+def _write_files(folder: Path, run: Run | FailedStart) -> dict[str, str]:
     """Write the nodes' files, and return the reason for each that failed."""
     reasons = {}
     for node, files in run.files.items():

@@ -14,6 +14,7 @@ of their messages and history. The folder also has the names of the saved run's 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -21,7 +22,13 @@ from dscheck.common.limits import Budget, Limits
 from dscheck.common.report.tree import Fact
 from dscheck.common.verdict import Verdict
 from dscheck.simulation.search.differences import compare_with_saved
-from dscheck.simulation.search.folder import SavedRun, check_new_folder, read_run, save_run
+from dscheck.simulation.search.folder import (
+    SavedRun,
+    check_new_folder,
+    read_run,
+    save_run,
+    saving_failed_start,
+)
 from dscheck.simulation.search.result import Simulation, build_result, qualify_failure
 from dscheck.simulation.search.starting import require_start
 from dscheck.simulation.search.tally import Summary, Tally
@@ -93,10 +100,12 @@ def replay_folder(
         check_new_folder(into)
     setup = saved.setup.prepare_replay(command, workload, announce)
     budget, tally = Budget(Limits()), Tally()
-    with open_runner(setup) as runner, runner.pinned():
-        trial = runner.attempt(saved.plan, budget)
-    if trial.run.digest != saved.digest:  # an exit at the start is an error, unless it is the saved failure
-        require_start(trial.run)
+    with saving_failed_start(into) if into else nullcontext():
+        with open_runner(setup) as runner, runner.pinned():
+            trial = runner.attempt(saved.plan, budget)
+        # An exit at the start is an error, unless it is the saved failure.
+        if trial.run.digest != saved.digest:
+            require_start(trial.run, setup.name)
     # A result is built from a tally of runs, which here has only one.
     tally.add(Summary.of(trial, setup.workload))
     tally.undecided.clear()  # the sentence has the reason

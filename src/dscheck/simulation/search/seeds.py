@@ -82,7 +82,7 @@ def run_draft(runner: Runner, budget: Budget, first_seed: int, draft: Draft) -> 
 
 def _make_portable(error: DscheckError) -> DscheckError:
     """Return an error with the same message, of a class that a worker can send to the main process."""
-    return StartError(*error.args) if isinstance(error, StartError) else DscheckError(str(error))
+    return error if isinstance(error, StartError) else DscheckError(str(error))
 
 
 def run_locally(runner: Runner, budget: Budget, workers: int, seeds: Seeds) -> Summaries:

@@ -18,7 +18,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -39,7 +39,7 @@ from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.cluster import run_on_cluster
 from dscheck.simulation.search.differences import compare_runs
-from dscheck.simulation.search.folder import check_new_folder, save_run
+from dscheck.simulation.search.folder import check_new_folder, save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_keywords
 from dscheck.simulation.search.request import DEFAULT_RUNS, SimulationRequest
 from dscheck.simulation.search.result import Simulation, build_result
@@ -142,7 +142,7 @@ def search(
     """Run the seeds, shrink the first failure, and save it. The arguments are as for `simulate`."""
     if into is not None:
         check_new_folder(Path(into))
-    with open_runner(setup) as runner:
+    with nullcontext() if into is None else saving_failed_start(Path(into)), open_runner(setup) as runner:
         runs = _Search(request, runner, progress)
         with connected(request.cluster) as machines:
             runs.run(machines)
@@ -230,7 +230,7 @@ class _Search:
         run = self._tally.example
         assert run is not None, "a failure's summary has its run"
         if self._tally.total == 1:  # if even the first run cannot start, the command is probably wrong
-            require_start(run)
+            require_start(run, self._runner.setup.name)
         if self._runner.host.is_virtual:
             attempt = partial(self._attempt, run.settings)
             self._shrinker = Shrinker(self._check_again(run), attempt, self._budget)

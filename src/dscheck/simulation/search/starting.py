@@ -1,16 +1,16 @@
-"""Report a node program that cannot be started, and quote the end of a node's log."""
+"""Report a program or a server that cannot be started, and quote the end of a node's log."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import shorten
 from dscheck.common.option_names import format_option
 from dscheck.common.text import escape_unprintable
-from dscheck.simulation.trace import Run
+from dscheck.simulation.trace import Message, Run
 
 _QUOTED_LINES: Final = 20
 _NOT_IN_ARGUMENTS: Final = re.compile(r"[\0\ud800-\udc7f\udd00-\udfff]")
@@ -30,8 +30,23 @@ def check_process_arguments(command: Sequence[str], variables: Mapping[str, str]
             raise DscheckError(f"{name!r:.80} is not the name of an environment variable")
 
 
+class FailedStart(NamedTuple):
+    """What the nodes had done when their start failed. The fields after `name` are as in a `Run`."""
+
+    name: str
+    """The system or workload, with which the default name of the folder begins."""
+    logs: Mapping[str, bytes]
+    messages: Sequence[Message]
+    files: Mapping[str, Mapping[str, bytes]]
+
+
 class StartError(DscheckError):
     """The program cannot start. Each argument is a line of the message."""
+
+    def __init__(self, *lines: str, unsaved: FailedStart | None = None) -> None:
+        super().__init__(*lines)
+        self.unsaved = unsaved
+        """What can be saved for the user; None if that has been done."""
 
     def format_lines(self) -> list[str]:
         return list(self.args)
@@ -40,8 +55,8 @@ class StartError(DscheckError):
         return "\n".join(map(escape_unprintable, self.args))
 
 
-def require_start(run: Run) -> None:
-    """Raise StartError if a node exited before any node had written a message."""
+def require_start(run: Run, name: str) -> None:
+    """Raise StartError if a node exited before any node had written a message. `name` is the workload."""
     failure, nodes = run.failure, run.settings.node_names
     if failure and failure.kind == "exit" and not any(message.sender in nodes for message in run.messages):
         raise StartError(
@@ -50,6 +65,7 @@ def require_start(run: Run) -> None:
             "Each node starts in an empty folder, with its own /tmp and few environment variables. "
             f"Name files by their paths, and set variables with {format_option('env')}.",
             "Instead of `go run`, `cargo run` or the like, build the program first, and name the result.",
+            unsaved=FailedStart(name, run.logs, run.messages, run.files),
         )
 
 

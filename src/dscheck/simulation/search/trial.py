@@ -26,9 +26,10 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
+from dscheck.consistency.levels import DURABLE
 from dscheck.harness.plan import SECOND, Plan
 from dscheck.simulation.checking import RunCheck, check_run
-from dscheck.simulation.final_reads import find_settling_variant
+from dscheck.simulation.final_reads import add_settling, find_settling_variant
 from dscheck.simulation.levels import resolve_levels
 from dscheck.simulation.machines.machine import Host
 from dscheck.simulation.machines.program import Program
@@ -205,7 +206,8 @@ class Setup:
             return RealTimeHost(self.program), f"the supervisor cannot run: {error}"
 
     def execute(self, host: Host, plan: Plan, deadline: float) -> Run:
-        return execute(host, self.workload, self.settings, plan, deadline)
+        workload = add_settling(self.workload) if DURABLE in self.consistency else self.workload
+        return execute(host, workload, self.settings, plan, deadline)
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         return check_run(run, self.workload, self.consistency, seconds)

@@ -40,6 +40,7 @@ from dscheck.simulation.events import EventQueue
 from dscheck.simulation.run import Execution, number_further_calls
 from dscheck.simulation.search.starting import StartError, quote_lines
 from dscheck.simulation.search.trial import RunCutOff
+from dscheck.simulation.servers.failed_start import keeping_logs
 from dscheck.simulation.servers.faults import SystemNodes
 from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.host import ServerHost
@@ -87,7 +88,8 @@ def execute_on_servers(
     events = EventQueue(is_virtual=True, deadline=deadline)
     runtime = SimulatedRuntime(target, host, settings, plan.random_seed, events)
     with closing(runtime.world) as world:
-        started = _set_up(runtime, target, workload)
+        with keeping_logs(world, target.system_class.name):
+            started = _set_up(runtime, target, workload)
         execution = _ServerExecution(runtime, plan, started, workload, half_open, promotes=target.promotes)
         execution.run()
         runtime.refusals.raise_first()

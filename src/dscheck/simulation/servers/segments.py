@@ -119,6 +119,8 @@ def build_envelope(
 ) -> Envelope:
     """Wrap a segment as a message of the network. The JSON line only describes it, for the run's trace.
 
+    That line is part of a run's digest, so its format cannot change.
+
     `number` counts the sender's segments in this connection, and `received` those that it has got.
     """
     label = segment.classify()
@@ -130,7 +132,8 @@ def build_envelope(
     elif is_client(receiver):
         fields += f',"in_reply_to":{received - 1}'
     line = f'{{"src":"{sender}","dest":"{receiver}","body":{{{fields}}}}}'.encode()
-    return Envelope(sender, receiver, {"type": label, "segment": segment, "number": number, **further}, line)
+    body = {"type": label, "segment": segment, "number": number, **further}
+    return Envelope(sender, receiver, body, line, segment.data)
 
 
 def get_segment(packet: Packet) -> Segment:

@@ -72,10 +72,11 @@ class SimulatedServer(Server):
         """Wait until `is_ready`. `goal` describes that condition for the error message.
 
         A system counts its nodes from 1, but a simulation's reports name them from n0. So "node 1" in `goal`
-        is replaced by "n0".
+        is replaced by "n0". A goal that names no node gets the name.
         """
         if self._number:
-            goal = re.sub(rf"\bnode {self._number}\b", self._node_name, goal)
+            goal, is_named = re.subn(rf"\bnode {self._number}\b|^it\b", self._node_name, goal)
+            goal = goal if is_named else f"{goal} (on {self._node_name})"
         super().wait_until(is_ready, goal)
 
     def read_log(self) -> str:
