@@ -1,6 +1,11 @@
 """A set for `test_half_open.py`. The first node stores it, and streams it to the second, which sends nothing.
 
 The first argument is how the second node notices a dead connection: "keep-alive", "timeout" or "never".
+Further words in it give the nodes these traits:
+
+    busy        the second node wakes up ten times a second
+    forgetful   the first node acknowledges every third element without storing it
+    gated       the first node takes writes only while the second is connected
 """
 
 import json
@@ -10,10 +15,12 @@ import sys
 import threading
 import time
 from contextlib import suppress
+from itertools import count
 
-mode, own, first = sys.argv[1:]
+(mode, *traits), own, first = sys.argv[1].split(), *sys.argv[2:]
 STREAM = (first.split(":")[0], 7)
 elements, replicas, lock = set(), [], threading.Lock()
+additions = count()
 
 
 def push():
@@ -42,12 +49,21 @@ def follow():
         time.sleep(0.05)
 
 
+def tick():
+    while "busy" in traits:
+        time.sleep(0.1)
+
+
 def serve(connection):
     for line in connection.makefile():
         name, *arguments = json.loads(line)
         reply = {"ok": list(elements) if name == "elements" else True}
         if name == "add" and own != first:
             reply = {"no": "a replica takes no writes"}
+        elif name == "add" and "gated" in traits and not replicas:
+            reply = {"no": "too few replicas"}
+        elif name == "add" and "forgetful" in traits and next(additions) % 3 == 0:
+            pass
         elif name == "add":
             with lock:
                 os.mkdir(f"elements/{arguments[0]}")
@@ -63,6 +79,7 @@ if own == first:
     threading.Thread(target=lead, args=[socket.create_server(STREAM)]).start()
 else:
     threading.Thread(target=follow).start()
+    threading.Thread(target=tick).start()
 server = socket.create_server((own.split(":")[0], int(own.split(":")[1])))
 while True:
     threading.Thread(target=serve, args=[server.accept()[0]]).start()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 
 import pytest
 
@@ -25,16 +26,20 @@ class Link:
         self.urgent: list[Segment] = []
         self.network = Network(Settings(), 0, self.events, lambda packet: self.transport.receive(packet))
         self.transport = Transport(self.network, self.events, self.deliver, self.notify)
-        self.transport.send("n0", "n1", Segment(Kind.CONNECT, SOURCE, DESTINATION))
-        self.events.advance(SECOND)
+        self.connect([SOURCE.port])
         self.faults = self.network.get_link("n0", "n1").faults
         self.faults.append(LinkFault(Fault(fault, 0, 0, ()), probability, RandomStream(0, fault)))
+
+    def connect(self, ports: Iterable[int]) -> None:
+        for port in ports:
+            self.transport.send("n0", "n1", Segment(Kind.CONNECT, Address(1, port), DESTINATION))
+        self.events.advance(SECOND)
 
     def deliver(self, packet: Packet) -> None:
         segment = get_segment(packet)
         self.arrived += segment.data[:1]
         if segment.kind is Kind.CONNECT:
-            self.transport.send("n1", "n0", Segment(Kind.ACCEPT, DESTINATION, SOURCE))
+            self.transport.send("n1", "n0", Segment(Kind.ACCEPT, DESTINATION, segment.source))
 
     def notify(self, segment: Segment, *, is_urgent: bool) -> None:
         if is_urgent:
@@ -83,3 +88,24 @@ def test_segments_survive_encoding_and_any_bytes_make_a_json_line() -> None:
     link.transport.send("n0", "n1", segments[1])
     body = json.loads(link.network.messages[-1].line)["body"]
     assert body == {"type": "send <8", "port": 80, "bytes": 6, "text": '"a\\ b'}
+
+
+@pytest.mark.parametrize(
+    ("lost", "opened", "has_replied", "is_replaced"),
+    [(1, 0, True, False), (1, 1, True, True), (1, 1, False, False), (2, 1, True, False), (2, 2, True, True)],
+)
+def test_half_open_connection_is_replaced_once_as_many_others_are_in_use(
+    lost: int, opened: int, has_replied: bool, is_replaced: bool
+) -> None:
+    link = Link("drop", 0.0)
+    link.connect(range(41_001, 41_000 + lost))
+    link.transport.lose_power("n0")
+    link.transport.restore_power("n0")
+    ports = range(42_000, 42_000 + opened)
+    link.connect(ports)
+    for port in ports if has_replied else ():
+        link.transport.send("n1", "n0", Segment(Kind.DATA, DESTINATION, Address(1, port), b"a"))
+    routes = list(link.transport.find_half_open(["n0", "n1"]))
+    assert routes == [("n1", "n0", DESTINATION)] * lost
+    assert link.transport.is_replaced(routes[0]) == is_replaced
+    assert not any(link.transport.find_half_open(["n1"]))

@@ -35,14 +35,14 @@ _WEAK_SERVICES: Final = ("seq-kv", "lww-kv")
 """The stores that dscheck offers to nodes, and that may return stale values."""
 
 
-def discount_unsettled(verification: Verification) -> Verification:
-    """For a run without settled final reads, turn violations of the levels that need them into undecided."""
+def discount_unsettled(verification: Verification, levels: Sequence[str] = _SETTLED_LEVELS) -> Verification:
+    """For a run without settled final reads, turn violations of `levels`, which need them, into undecided."""
     reason = "the final reads are missing"
     results = tuple(
-        undecided_if_violated(result, reason) if result.level in _SETTLED_LEVELS else result
+        undecided_if_violated(result, reason) if result.level in levels else result
         for result in verification.level_results
     )
-    violated = tuple(level for level in verification.weakest_violated if level not in _SETTLED_LEVELS)
+    violated = tuple(level for level in verification.weakest_violated if level not in levels)
     return replace(verification, level_results=results, weakest_violated=violated)
 
 

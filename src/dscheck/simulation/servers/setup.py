@@ -20,6 +20,7 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
+from dscheck.consistency.interpretation.final_reads import LEVELS as FINAL_READ_LEVELS
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import resolve
 from dscheck.harness.plan import Plan, require_range
@@ -36,7 +37,7 @@ from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.recorded_check import check_run, validate_level_names
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.clocks import substitute_clocks
-from dscheck.simulation.servers.half_open import HalfOpenConnections, may_be_late
+from dscheck.simulation.servers.half_open import execute_with_timers
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.run import execute_on_servers
 from dscheck.simulation.servers.system import SYSTEM_SHAPE, SimulatedSystem
@@ -188,17 +189,12 @@ class ServerSetup(Setup):
         assert isinstance(host, ServerHost)
         # If the user's files import `time`, they get the simulated clock instead.
         with substitute_clocks([self.system.system_class, self.workload.workload_class]):
-            half_open = HalfOpenConnections(waits=False)
-            run = execute_on_servers(
-                host, self.system, self.workload(), self.settings, plan, half_open, deadline
-            )
-            is_suspect = half_open.have_remained and not (run.failure or run.limit)
-            if is_suspect and (run.recovery_doubts or may_be_late(self.check(run, CHECK_SECONDS))):
-                half_open = HalfOpenConnections(waits=True)
-                run = execute_on_servers(
+            return execute_with_timers(
+                lambda half_open: execute_on_servers(
                     host, self.system, self.workload(), self.settings, plan, half_open, deadline
-                )
-        return run
+                ),
+                lambda run: self.check(run, CHECK_SECONDS),
+            )
 
     def check(self, run: Run, seconds: float | None) -> RunCheck:
         """Check a run as `record --verify` does, within `seconds`.
@@ -212,6 +208,8 @@ class ServerSetup(Setup):
         verification = check_run(history, system.system_class, system.full_level, self._level, seconds)
         if verification.abort_reason == INTERRUPT_REASON:
             raise KeyboardInterrupt
+        if run.may_catch_up:
+            return conclude_check(run, discount_unsettled(verification, FINAL_READ_LEVELS))
         is_unsettled = run.limit or run.recovery_doubts
         return conclude_check(run, discount_unsettled(verification) if is_unsettled else verification)
 

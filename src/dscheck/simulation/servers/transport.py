@@ -19,8 +19,8 @@ The buffers are in each node's supervisor, which exchanges notices with the tran
 from __future__ import annotations
 
 import errno
-from collections import deque
-from collections.abc import Callable
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 from struct import Struct
 from typing import Final, NamedTuple, Protocol
@@ -57,6 +57,14 @@ class _Timers(NamedTuple):
     syn_retries: int = 6
 
 
+class Route(NamedTuple):
+    """What a node's connection has in common with one that replaces it."""
+
+    node: str
+    peer: str
+    listener: Address
+
+
 @dataclass(slots=True)
 class _Unacknowledged:
     number: int
@@ -80,6 +88,8 @@ class _End:
     """None until the CONNECT has arrived."""
     timers: _Timers = field(default_factory=_Timers)
 
+    is_passive: bool = False
+    """Whether the peer has opened the connection."""
     is_connecting: bool = False
     has_sent_close: bool = False
     has_received_close: bool = False
@@ -116,6 +126,10 @@ class _End:
         return self.peer if self.peer and not self.peer.is_gone else None
 
     @property
+    def route(self) -> Route:
+        return Route(self.name, self.peer_name, self.address if self.is_passive else self.peer_address)
+
+    @property
     def is_half_open(self) -> bool:
         """Whether its program may still wait for a peer that is gone, and no RESET is on its way."""
         if self.peer is None or self.is_connecting or self.is_orphan or self.has_received_close:
@@ -140,6 +154,8 @@ class Transport:
         self._ends: dict[tuple[Address, Address], _End] = {}
         """By the own and the peer's address. An end leaves when it is gone, or both directions are closed."""
         self._without_power: set[str] = set()
+        self._most_open = Counter[Route]()
+        """The most connections that each route between nodes has had at once."""
 
     def send(self, sender: str, receiver: str, segment: Segment) -> None:
         """Take a segment or a notice from a node or a client."""
@@ -266,7 +282,12 @@ class Transport:
             self._abort(stale, errno.ECONNRESET)
             return False
         self._discard_early(origin)
-        origin.peer = self._ends[addresses] = _End(origin.peer_name, origin.name, *addresses, origin)
+        end = _End(origin.peer_name, origin.name, *addresses, origin, is_passive=True)
+        origin.peer = self._ends[addresses] = end
+        if not (is_client(origin.name) or is_client(end.name)):
+            count = len(self._list_open_ends(end.route))
+            for route in (origin.route, end.route):
+                self._most_open[route] = max(self._most_open[route], count)
         return True
 
     def _is_cut(self, sender: str, receiver: str) -> bool:
@@ -396,11 +417,22 @@ class Transport:
             self._send_reset(end.peer)
         return bool(ends)
 
-    def find_half_open(self) -> tuple[str, str] | None:
-        """Return a node and its peer, if they have a half-open connection that no timer of TCP will end."""
+    def find_half_open(self, nodes: Collection[str]) -> Iterator[Route]:
+        """Yield the half-open connections among these nodes that no timer of TCP will end."""
         for end in self._ends.values():
-            if end.is_half_open and not (
-                end.unacknowledged or end.timers.keep_alive_idle or is_client(end.name)
-            ):
-                return end.name, end.peer_name
-        return None
+            has_timer = end.unacknowledged or end.timers.keep_alive_idle
+            if end.is_half_open and not has_timer and end.name in nodes and end.peer_name in nodes:
+                yield end.route
+
+    def is_replaced(self, route: Route) -> bool:
+        """Whether a node has only leaked a connection, since it uses as many others to that port as ever.
+
+        One other is not enough, as it may be for heartbeats. Nor does one count on which the listener has
+        sent nothing: it may be in the accept queue, while the program waits for the old one.
+        """
+        ends = self._list_open_ends(route)
+        return sum(not end.is_passive or end.sent > 1 for end in ends) >= self._most_open[route]
+
+    def _list_open_ends(self, route: Route) -> list[_End]:
+        ends = (end for end in self._ends.values() if end.route == route and end.live_peer)
+        return [end for end in ends if not (end.is_connecting or end.is_orphan or end.has_received_close)]
