@@ -99,6 +99,11 @@ impl Supervisor {
         self.0.call_log.take().unwrap_or_default()
     }
 
+    /// Sends a signal other than `SIGKILL` and `SIGSTOP` to the first process of each program.
+    fn signal_programs(&mut self, signal: i32) {
+        self.0.signal_programs(signal);
+    }
+
     fn kill(&mut self) {
         self.0.kill();
     }

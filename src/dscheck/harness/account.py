@@ -46,6 +46,11 @@ def suggest_waiting() -> str:
     return f"see the nodes' logs; if they need more time, raise {format_option('recovery_timeout')}"
 
 
+def explain_failed_step(name: str, error: str) -> Doubt:
+    """Return the doubt for a step of the user's system that has failed every time."""
+    return Doubt(f"the step {name} never succeeded (last error: {error})", "fix the cause, or run for longer")
+
+
 def count_outcomes(lines: Iterable[bytes]) -> dict[str, dict[str, int]]:
     """Count the outcomes of each function in the lines of a recorded history.
 

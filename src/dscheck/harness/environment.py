@@ -68,6 +68,8 @@ class Fault:
     """Whether it took effect: it hit a message, a sync or a running program, or its command succeeded."""
     is_over: bool = False
     """Whether there is no reason to wait before healing it, as after a command that failed."""
+    error: str = ""
+    """Why a step of the user's system failed, on the last node where it did."""
 
     @property
     def kind(self) -> str:
@@ -104,6 +106,10 @@ class Nodes(ABC):
     def is_healthy(self) -> bool:
         """Whether all nodes are up, and agree on a leader if they are known to have one."""
 
+    def end_when_done(self, fault: Fault, end: Callable[[], None]) -> bool:
+        """If a fault that has begun takes its own time, call `end` after that, and return True."""
+        return False
+
     def accept(self, step: FaultStep, time: int) -> bool:
         """Take note of a step that is due at this time, and return whether it can be injected."""
         return True
@@ -125,6 +131,10 @@ class Nodes(ABC):
 
     def finish_healing(self, timeout: int) -> None:  # noqa: B027
         """Wait for nodes that are still starting after the end of a fault."""
+
+    def list_absent(self) -> Sequence[str]:
+        """Return the nodes that are stopped on purpose, or were never started. They need not recover."""
+        return ()
 
     def list_failed(self) -> Sequence[str]:
         """Return the nodes that have exited by themselves, or have not come back after a fault."""

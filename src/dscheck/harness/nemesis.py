@@ -202,6 +202,8 @@ class Nemesis:
         self.faults.append(fault)
         injection.effects.enter_context(self._load.recorder.fault(injection.label, fault.detail))
         injection.effects.enter_context(effect)
+        if self._nodes.end_when_done(fault, partial(self._end, injection)):
+            return
         # `is_over` means that there is nothing to wait for, as when the command that injects it has failed.
         duration = 0 if fault.is_over else step.duration
         self._clock.schedule(self._clock.update() + duration, self._end, injection)

@@ -12,7 +12,7 @@ so every field is validated. Times are in nanoseconds.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import asdict, dataclass
 from typing import Any, ClassVar, Final, Literal, Protocol, get_args
 
@@ -52,6 +52,11 @@ def to_nanoseconds(seconds: float) -> int:
 def get_fault_kind(fault: str) -> str:
     """Return `kill` for `kill:leader`."""
     return fault.partition(":")[0]
+
+
+def list_variants(kinds: Iterable[str]) -> list[str]:
+    """Return `kill`, `kill:leader` and `kill:all` for `kill`."""
+    return [f"{kind}{target}" for kind in kinds for target in ("", ":leader", ":all")]
 
 
 @dataclass(frozen=True, slots=True)

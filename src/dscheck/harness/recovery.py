@@ -19,6 +19,7 @@ the clients. Other terms:
 * The nodes are *healthy* if all are up, and agree on a leader if the system has one.
 * A node has *failed* if it has exited by itself, or has not come back after a fault. That is a violation,
   which is reported elsewhere. A *silent* node has not failed, but does not respond to a health check.
+* An *absent* node is stopped on purpose, or was never started. It gets no probe and no final read.
 * A *function* is a kind of call, such as `read` or `cas`. It is *unrecovered* if it once succeeded, but fails
   in this phase. It is *untried* if it has not succeeded in this phase, perhaps only because it is rare.
 """
@@ -32,7 +33,7 @@ from typing import Final
 
 from dscheck.common.account import Account, Doubt
 from dscheck.harness.account import suggest_waiting
-from dscheck.harness.environment import Deadline, Environment
+from dscheck.harness.environment import Deadline, Environment, Unanswered
 from dscheck.harness.plan import SECOND
 
 _OPTIONAL_WAIT: Final = 2 * SECOND
@@ -47,6 +48,7 @@ _MAX_EXTENSIONS: Final = 10
 An attempt continues where the last one failed. So a read that makes progress between its errors may still
 end.
 """
+_ABSENT: Final = "a node that is not started at the end of a run is no member, so its data does not count"
 MIN_IGNORED: Final = 3
 """A node counts as stuck if it has not answered at least this many requests of one type."""
 
@@ -104,11 +106,23 @@ class Recovery:
             self._probe()
             self._settle_and_read()
 
+    def _list_present(self) -> list[str]:
+        absent = self._nodes.list_absent()
+        return [name for name in self._nodes.names if name not in absent]
+
+    def _list_unanswered(self) -> list[Unanswered]:
+        absent = self._nodes.list_absent()
+        return [unanswered for unanswered in self._load.list_unanswered() if unanswered.node not in absent]
+
+    def _list_owing_nodes(self) -> list[str]:
+        absent = self._nodes.list_absent()
+        return [name for name in self._load.list_owing_nodes() if name not in absent]
+
     def _list_nodes_to_probe(self) -> list[str]:
         """Return all nodes while some function still fails, and otherwise those that owe an answer."""
         if self._load.list_unrecovered():
-            return list(self._nodes.names)
-        return list(self._load.list_owing_nodes())
+            return self._list_present()
+        return self._list_owing_nodes()
 
     def _probe(self) -> None:
         """Make further calls until each function has succeeded again, and no node owes an answer.
@@ -119,7 +133,7 @@ class Recovery:
         deadline = Deadline(self._environment, self._timeout)
         rare_function_deadline = Deadline(self._environment, _OPTIONAL_WAIT)
         self._has_probed = True
-        for name in cycle(self._nodes.names):
+        for name in cycle(self._list_present()):
             to_probe = self._list_nodes_to_probe()
             if not to_probe and self._load.has_untried_function() and not rare_function_deadline.has_passed:
                 to_probe = [name]
@@ -173,7 +187,7 @@ class Recovery:
             if not self._list_unread():
                 return
             # The remaining nodes are optional, and none of them seems stuck, so they get only a short time.
-            if self._has_read_enough() and not self._load.list_owing_nodes():
+            if self._has_read_enough() and not self._list_owing_nodes():
                 deadline.shorten(_OPTIONAL_WAIT)
             self._clock.advance(self._rules.retry_interval)
             if deadline.has_passed:
@@ -190,7 +204,7 @@ class Recovery:
             *self._nodes.list_failed(),
             *(reads.redirecting if reads.completed else ()),
         }
-        return [name for name in self._nodes.names if name not in exempt]
+        return [name for name in self._list_present() if name not in exempt]
 
     def _has_read_enough(self) -> bool:
         if self._rules.needs_every_node:
@@ -200,7 +214,7 @@ class Recovery:
     def build_account(self) -> Account:
         """Return what the recovery phase has assumed, its doubts and its warnings."""
         rules = self._rules
-        assumptions = []
+        assumptions = [_ABSENT] if self._nodes.list_absent() else []
         if self._has_settled and rules.settle:
             assumptions.append(
                 f"the replicas caught up in the {rules.settle / SECOND:g} s without faults or calls before "
@@ -215,6 +229,8 @@ class Recovery:
 
     def _find_unavailability(self) -> Iterator[Doubt]:
         """Yield a doubt for each sign that the system did not work at the end of the run."""
+        if not self._list_present():
+            yield Doubt("no node was running at the end of the run", "let the steps keep one running")
         for name in self._silent_nodes:
             yield Doubt(f"{name} did not respond at the end of the run", suggest_waiting())
         if self._had_faults:
@@ -234,7 +250,7 @@ class Recovery:
 
     def _find_unread_data(self) -> Iterator[Doubt]:
         if self._rules.has_final_read and not self._has_read_enough():
-            for name in self._list_unread() or self._nodes.names:
+            for name in self._list_unread() or self._list_present():
                 yield Doubt(
                     self._describe_unread(name), f"lost data may have gone unnoticed: {suggest_waiting()}"
                 )
@@ -246,7 +262,7 @@ class Recovery:
     def _find_stuck_nodes(self) -> Iterator[Doubt]:
         """Yield a doubt for each node that keeps ignoring requests. No consistency level forbids that."""
         remedy = f"look for a deadlock{self._load.advice_on_answers}"
-        for node, request, sent in self._load.list_unanswered():
+        for node, request, sent in self._list_unanswered():
             if sent >= MIN_IGNORED:
                 yield Doubt(f"{node} answered no {request} during recovery ({sent} sent)", remedy)
 
@@ -260,6 +276,6 @@ class Recovery:
         if self._rules.has_final_read and self._has_read_enough():
             yield from map(self._describe_unread, self._list_unread())
         if not self._nodes.list_failed():
-            for node, request, sent in self._load.list_unanswered():
+            for node, request, sent in self._list_unanswered():
                 if sent < MIN_IGNORED:
                     yield f"{node} ignored its last {request} of the run"

@@ -6,7 +6,8 @@ Start at `run`, which uses the other modules in this order:
     systems/    starts the servers, as `processes`, and opens the clients' sessions
     workloads/  the operations that the `clients` perform and record
     load        the clients, as `dscheck.harness` controls them during the run
-    nodes       the same for the servers; it injects the `faults` and `command_faults`
+    nodes       the same for the servers; it injects the `faults` and `command_faults`,
+                and runs the `steps` that a user's system declares
     accounting  writes what the run has tested into the history's header
     plan_file   saves the options and faults, so that the run can be repeated
 
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from dscheck.recording.processes import Server, find_free_port, run_setup_command
     from dscheck.recording.run import Run
     from dscheck.recording.runtime import monotonic, sleep
+    from dscheck.recording.steps import step
     from dscheck.recording.systems import resolve_system
     from dscheck.recording.systems.consumer import Consumer
     from dscheck.recording.systems.invalid import mark_invalid
@@ -53,6 +55,7 @@ __all__ = [
     "resolve_system",
     "run_setup_command",
     "sleep",
+    "step",
 ]
 
 __getattr__, __dir__ = export_lazily(
@@ -63,6 +66,7 @@ __getattr__, __dir__ = export_lazily(
         "processes": ["Server", "find_free_port", "run_setup_command"],
         "run": ["Run"],
         "runtime": ["monotonic", "sleep"],
+        "steps": ["step"],
         "systems": ["resolve_system"],
         "systems.consumer": ["Consumer"],
         "systems.invalid": ["mark_invalid"],

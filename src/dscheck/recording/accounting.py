@@ -23,7 +23,7 @@ from typing import Any, Final
 
 from dscheck.common.account import Account, Doubt, Exercise
 from dscheck.common.files import atomic_write
-from dscheck.harness.account import count_outcomes, list_exercises
+from dscheck.harness.account import count_outcomes, explain_failed_step, list_exercises
 from dscheck.harness.nemesis import Injection
 from dscheck.harness.run import Harness
 from dscheck.histories.history import FINDINGS, NODE_FAILURES, Finding, NodeFailure
@@ -98,7 +98,11 @@ def _find_ineffective_faults(
 ) -> Iterator[Doubt]:
     """Yield a doubt for each fault that never took effect. `commands` names the user's own faults."""
     for name, injections in faults.items():
-        if not any(injection.has_struck for injection in injections):
+        if any(injection.has_struck for injection in injections):
+            continue
+        if errors := [each.fault.error for each in injections if each.fault and each.fault.error]:
+            yield explain_failed_step(name, errors[-1])
+        else:
             remedy = "fix what `record` reported about it" if name in commands else suggest_remedy(name)
             yield Doubt(f"the fault {name} never took effect", remedy if injections else "record again")
 

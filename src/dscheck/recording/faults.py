@@ -22,19 +22,21 @@ faults by those in its arguments, so a call without arguments heals them all.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from random import Random
 from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.harness.environment import Fault
 from dscheck.harness.partitions import PARTITIONS, list_cut_links
+from dscheck.harness.plan import list_variants
 from dscheck.recording.clocks import Clock
 from dscheck.recording.disks import count_delayed_syncs, delay_syncs, require_strace
 from dscheck.recording.network.hosts import Network
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
 from dscheck.recording.processes import find_program
+from dscheck.recording.steps import list_absent_nodes
 from dscheck.recording.systems.system import System
 
 POWER: Final = "power"
@@ -146,7 +148,7 @@ _NETWORK_FAULTS: Final = (*PARTITIONS, *_PACKET_FAULTS, FAILOVER)
 """The faults that need `Network.shape`. A failover needs it to isolate the leader."""
 
 FAULTS: Final = (
-    *(f"{action}{target}" for action in _SERVER_FAULTS for target in ("", ":leader", ":all")),
+    *list_variants(_SERVER_FAULTS),
     POWER,
     *_NETWORK_FAULTS,
 )
@@ -249,7 +251,15 @@ def prepare(
     name = fault.name
     if name in _NETWORK_FAULTS or name == POWER:  # these involve all nodes, the leader first
         targets = list(dict.fromkeys((leader, *targets, *range(len(system.servers)))))
+    # An absent node must stay down, and cannot be promoted.
+    absent = list_absent_nodes(system)
+    if name == FAILOVER:
+        targets = sorted(targets, key=absent.__contains__)
+    elif name not in _NETWORK_FAULTS:
+        targets = [node for node in targets if node not in absent]
     effect: AbstractContextManager[None]
+    if not targets or (name == FAILOVER and targets[1] in absent):
+        return "no started node", nullcontext()
     if name == FAILOVER:
         description = f"from node {leader + 1} to node {targets[1] + 1}"
         effect = _fail_over(system, targets)

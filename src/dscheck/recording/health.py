@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final
 
 from dscheck.histories.history import NodeFailure
+from dscheck.recording.processes import Server
+from dscheck.recording.steps import list_absent_nodes, list_steps
 from dscheck.recording.systems.system import System
 from dscheck.recording.systems.urls import split_nodes
 
@@ -29,22 +31,31 @@ def name_nodes(count: int) -> list[str]:
     return [f"node {number}" for number in range(1, count + 1)]
 
 
-def list_silent_nodes(system: System) -> list[int]:
-    """Return the nodes that do not respond."""
-    return [node for node in range(count_nodes(system)) if not system.answers(node)]
+def list_silent_nodes(system: System, absent: Collection[int] | None = None) -> list[int]:
+    """Return the nodes that do not respond, except `absent` ones. By default, their servers show those."""
+    absent = list_absent_nodes(system) if absent is None else absent
+    return [node for node in range(count_nodes(system)) if node not in absent and not system.answers(node)]
 
 
-def is_healthy(system: System) -> bool:
-    """Return whether all nodes respond, and agree on a leader if the system is known to have one."""
+def is_healthy(system: System, absent: Collection[int] | None = None) -> bool:
+    """Return whether no node is silent, and all agree on a leader if the system is known to have one."""
     needs_leader = system.has_leader and not is_users_server(system)  # a URL may not reveal its leader
-    return not list_silent_nodes(system) and (not needs_leader or system.leader() is not None)
+    return not list_silent_nodes(system, absent) and (not needs_leader or system.leader() is not None)
 
 
 class NodeMonitor:
-    """Watches the servers that are running when it is created."""
+    """Watches the servers that are running when it is created, and those that steps start later."""
 
     def __init__(self, system: System) -> None:
-        self._servers = {node: server for node, server in enumerate(system.servers) if server.processes}
+        self._system, self._has_steps = system, bool(list_steps(type(system)))
+        self._watched = {node: server for node, server in enumerate(system.servers) if server.processes}
+
+    @property
+    def _servers(self) -> dict[int, Server]:
+        if self._has_steps:  # a step may have replaced a server, which is kept if it has failed
+            failed = {node: server for node, server in self._watched.items() if server.describe_failure()}
+            self._watched = dict(enumerate(self._system.servers)) | failed
+        return self._watched
 
     def list_failed_nodes(self) -> list[int]:
         """Return the nodes that have exited by themselves, or have not come back after a fault."""

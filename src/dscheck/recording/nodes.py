@@ -6,6 +6,7 @@ the previous one. `draw_rounds` yields a *step* for each, with its time, duratio
 then waits until `is_ready_for` that step, and injects it with `prepare`.
 
 A fault is either built in (`faults`), or a user's pair of commands (`CommandFault`), called a *command* here.
+Or it is a method that the system declares (`steps`), called an *own step*.
 
 For each step, the harness makes these calls:
 
@@ -29,21 +30,27 @@ health check, and has *failed* if it has exited by itself, or has not come back 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from concurrent.futures import Future, wait
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
+from contextvars import copy_context
 from random import Random
+from threading import TIMEOUT_MAX, Thread
 from typing import Final
 
 from dscheck.common.account import Doubt
 from dscheck.common.errors import DscheckError
+from dscheck.common.formatting import format_duration
 from dscheck.harness.account import suggest_waiting
 from dscheck.harness.environment import Fault, Nodes
-from dscheck.harness.plan import SECOND, FaultStep, to_nanoseconds
+from dscheck.harness.plan import SECOND, FaultStep, list_variants, to_nanoseconds
 from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.histories.history import NodeFailure
 from dscheck.recording import faults
 from dscheck.recording.command_faults import CommandFault, HealError
 from dscheck.recording.health import NodeMonitor, count_nodes, is_healthy, list_silent_nodes, name_nodes
+from dscheck.recording.processes import NotReadyError, get_start_timeout
+from dscheck.recording.steps import call_step, explain_unfinished, list_absent_nodes, list_steps
 from dscheck.recording.systems.system import System
 
 _ROUND_INTERVAL: Final = SECOND // 2
@@ -53,8 +60,7 @@ _ROUND_INTERVAL: Final = SECOND // 2
 class RealNodes(Nodes):
     """The nodes of a started `System`.
 
-    `report` shows a message to the user. `recorder` and `timeout`, in seconds, are only passed on to a
-    subclass of `CommandFault` that overrides `strike`.
+    `report` shows a message to the user. `timeout` is the time to recover, in seconds.
     """
 
     def __init__(
@@ -67,6 +73,7 @@ class RealNodes(Nodes):
     ) -> None:
         self._system, self._report, self._recorder, self._timeout = system, report, recorder, timeout
         self._commands = {command.name: command for command in commands}
+        self._own_steps = set(list_variants(list_steps(type(system)))).difference(self._commands)
         self._monitor = NodeMonitor(system)
         self._leader: int | None = None
         """The index of the leader that `is_ready_for` last found, for the fault that follows."""
@@ -96,6 +103,8 @@ class RealNodes(Nodes):
         """
         if command := self._commands.get(fault):
             seconds, targets = command.seconds, command._draw_targets(self._system, rng) or self.names
+        elif fault in self._own_steps:
+            seconds, targets = 0, rng.sample(self.names, len(self.names) if ":" in fault else 1)
         else:
             seconds, targets = faults.get_duration(self._system), faults.draw_targets(fault, self.names, rng)
         return FaultStep(time, fault, to_nanoseconds(seconds), tuple(targets), "healthy")
@@ -133,7 +142,9 @@ class RealNodes(Nodes):
 
     def find_leader(self, step: FaultStep) -> str:
         """Return the leader. If the system has none, the step's first node, a random one, takes its place."""
-        return step.nodes[0] if self._leader is None else self._list_targets(step.fault)[self._leader]
+        if self._leader is not None:
+            return self._list_targets(step.fault)[self._leader]
+        return min(step.nodes, key=self.list_absent().__contains__)
 
     def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
         if command := self._commands.get(step.fault):
@@ -142,8 +153,11 @@ class RealNodes(Nodes):
             fault.nodes = targets if command._has_targets else ()
             fault.detail = command._describe(fault.nodes)
             return self._run_commands(command, fault)
-        leader = self.names.index(self.find_leader(step))
         indexes = [self.names.index(name) for name in fault.nodes]
+        if step.fault in self._own_steps:
+            fault.detail, fault.is_over = ", ".join(fault.nodes), True
+            return self._tolerate_failed_nodes(self._run_own_step(fault, indexes), fault)
+        leader = self.names.index(self.find_leader(step))
         fault.detail, effect = faults.prepare(self._system, fault, indexes, leader)
         return self._tolerate_failed_nodes(effect, fault)
 
@@ -169,6 +183,40 @@ class RealNodes(Nodes):
             tolerate(stack.close)
 
     @contextmanager
+    def _run_own_step(self, fault: Fault, nodes: Sequence[int]) -> Iterator[None]:
+        """Call the system's method. It gets a thread, so that the run can end even if it never returns."""
+        system, outcome = self._system, Future[None]()
+        started_before = [server._pid for server in system.servers]
+
+        def run() -> None:
+            try:
+                with closing(system.session()) as session:
+                    errors = session.errors
+                call_step(system, fault, nodes, errors)
+            except BaseException as error:
+                outcome.set_exception(error)
+            else:
+                outcome.set_result(None)
+
+        Thread(target=copy_context().run, args=(run,), name="dscheck step", daemon=True).start()
+        limit = len(nodes) * (2 * get_start_timeout() + self._timeout)
+        problem = ""
+        if not wait([outcome], min(limit, TIMEOUT_MAX)).done:
+            problem = f"it was still running after {format_duration(limit)}"
+        elif isinstance(error := outcome.exception(), NotReadyError):
+            problem = error.problem
+        elif error:
+            raise error
+        if problem:
+            self.interruption, self.is_healed = explain_unfinished(fault, problem), False
+        elif fault.error:
+            self._recorder.note(f"{fault.name} failed", fault.error)
+        # As after the setup, no power loss may take the files that were prepared for a server's start.
+        if system.disk and started_before != [server._pid for server in system.servers]:
+            system.disk.sync()
+        yield
+
+    @contextmanager
     def _run_commands(self, command: CommandFault, fault: Fault) -> Iterator[None]:
         """Keep a user's fault active during the block. If its heal command fails, no other fault follows."""
         try:
@@ -188,6 +236,9 @@ class RealNodes(Nodes):
 
     def _run_own_strike(self, command: CommandFault, fault: Fault, rng: Random) -> None:
         fault.has_struck = command.strike(self._system, self._recorder, rng, self._report, self._timeout)
+
+    def list_absent(self) -> list[str]:
+        return [self.names[node] for node in list_absent_nodes(self._system)]
 
     def list_failed(self) -> list[str]:
         return [self.names[node] for node in self._monitor.list_failed_nodes()]

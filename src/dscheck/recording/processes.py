@@ -48,10 +48,22 @@ _TIMEOUT_SECONDS: Final = 60.0
 """The time limit for a server to stop, and by default to start."""
 _start_timeout: Final[ContextVar[float | None]] = ContextVar("start_timeout", default=None)
 """The time limit for a start that `limit_starts` has set, if any."""
+_in_step: Final = ContextVar("in_step", default=False)
+"""Whether the calling thread runs a step of the user's system; see `mark_step`."""
+_WAIT_LONGER: Final = "; to wait longer, use "
 _POLL_SECONDS: Final = 0.02
 _HAS_PROC: Final = sys.platform == "linux"
 """Whether the descendants of a process can be listed."""
 TERMINATION_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+class NotReadyError(DscheckError):
+    """A server is still running, but what `Server.wait_until` waits for has not happened in time."""
+
+    @property
+    def problem(self) -> str:
+        """The message without its advice."""
+        return str(self).partition(_WAIT_LONGER)[0]
 
 
 class Server:
@@ -102,8 +114,21 @@ class Server:
 
     def start(self) -> None:
         """Start the server. Raises OSError if the command cannot be executed."""
+        if _in_step.get():
+            if self._should_run:
+                raise DscheckError("a step starts a server that is running: stop it first, or raise NoEffect")
+            if self.processes:  # it has outlived `expect_exit`
+                self.kill()
         with self._launch():
             self._should_run, self._start_failure = True, ""
+
+    def is_started(self) -> bool:
+        """Return whether it was started, and has not been stopped on purpose since."""
+        return self._should_run or bool(self._start_failure)
+
+    def set_command(self, command: Sequence[str | Path]) -> None:
+        """Replace the command for all later starts, including those after faults, as an upgrade does."""
+        self._command = [str(part) for part in command]
 
     def run(self, seconds: float) -> int | None:
         """Run the command to completion. Return its exit status, or None if it was killed after `seconds`."""
@@ -157,15 +182,18 @@ class Server:
         seconds = get_start_timeout()
         if wait_until(lambda: self._has_ended or is_ready(), seconds) and not self._has_ended:
             return
+        error_type: type[DscheckError]
         if self._has_ended:
-            problem, advice = self._describe_exit(), ""
+            error_type, problem, advice = DscheckError, self._describe_exit(), ""
         else:
-            problem = f"was not ready after waiting {seconds:g} s for {goal}"
-            advice = f"; to wait longer, use {format_option('start_timeout', 'T')}"
-        self._should_run, self._start_failure = False, problem
-        self.kill()
+            error_type, problem = NotReadyError, f"was not ready after waiting {seconds:g} s for {goal}"
+            advice = f"{_WAIT_LONGER}{format_option('start_timeout', 'T')}"
+        # A step may wait for anything, so there a timeout shows no failure of the server.
+        if not _in_step.get() or (error_type is DscheckError and self._should_run):
+            self._should_run, self._start_failure = False, problem
+            self.kill()
         name = Path(self._command[0]).name
-        raise DscheckError(f"{name} {problem}: {find_error_line(self.read_log())}{advice}")
+        raise error_type(f"{name} {problem}: {find_error_line(self.read_log())}{advice}")
 
     def read_log(self) -> str:
         """Return the server's output so far."""
@@ -183,8 +211,8 @@ class Server:
         names = {128 + number: f" ({number.name})" for number in signal.Signals}
         return f"exited with status {status}{names.get(status, '')}"
 
-    def _expect_exit(self) -> None:
-        """Note that the server is being stopped on purpose."""
+    def expect_exit(self) -> None:
+        """Count it as stopped, so that its exit is no failure. Call this before a request that ends it."""
         self.describe_failure()  # stores an earlier exit in `_crash`, so that it is still reported
         self._should_run = False
 
@@ -229,9 +257,9 @@ class Server:
         finally:
             self._send(signal.SIGCONT, self.processes)
 
-    def stop(self, by: signal.Signals) -> None:
+    def stop(self, by: signal.Signals = signal.SIGTERM) -> None:
         """Shut the server down gracefully with the signal `by`, and kill it if that takes too long."""
-        self._expect_exit()
+        self.expect_exit()
         if self._supervisor is not None and (processes := self.processes):
             self._send(signal.SIGCONT, processes)  # a paused process could not handle the signal
             # Signal only the main process. If the command has started a daemon and exited, the main process
@@ -250,7 +278,7 @@ class Server:
 
     def kill(self) -> None:
         """Kill all of its processes with SIGKILL, to simulate a crash."""
-        self._expect_exit()
+        self.expect_exit()
         if self._supervisor is not None:
             # Suspending them first ensures that none forks a process that the list lacks.
             self._send(signal.SIGKILL, self._freeze())
@@ -273,6 +301,16 @@ def limit_starts(seconds: float | None) -> Iterator[None]:
         yield
     finally:
         _start_timeout.reset(token)
+
+
+@contextmanager
+def mark_step() -> Iterator[None]:
+    """Let servers know that the block is a step of the user's system, and not its setup or a fault."""
+    token = _in_step.set(True)
+    try:
+        yield
+    finally:
+        _in_step.reset(token)
 
 
 def wait_until(condition: Callable[[], bool], seconds: float, pause: float = _POLL_SECONDS) -> bool:

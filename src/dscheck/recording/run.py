@@ -51,7 +51,7 @@ from dscheck.recording.accounting import (
 )
 from dscheck.recording.clients import ClientProcesses, ClientThreads
 from dscheck.recording.command_faults import CommandFault
-from dscheck.recording.faults import FAILOVER, POWER, SLOW_DISK, create_network, require_servers
+from dscheck.recording.faults import FAILOVER, FAULTS, POWER, SLOW_DISK, create_network, require_servers
 from dscheck.recording.health import count_nodes, name_nodes
 from dscheck.recording.load import RealLoad
 from dscheck.recording.lookup import format_source
@@ -59,6 +59,7 @@ from dscheck.recording.nodes import RealNodes
 from dscheck.recording.plan_file import LOAD_OPTIONS, SYSTEM_OPTIONS, SavedPlan, check_steps, write_plan
 from dscheck.recording.processes import get_start_timeout, limit_starts, wait_until
 from dscheck.recording.real_clock import RealClock
+from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import SYSTEMS, format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
@@ -108,7 +109,7 @@ class Run:
     seed: int = 0
     """It decides the random choices of clients and faults, but not their timing."""
     faults: tuple[str | CommandFault, ...] = ()
-    """Built-in faults by name, and faults that commands inject."""
+    """Built-in faults and the system's own steps by name, and faults that commands inject."""
     nodes: int = 0
     """The number of nodes; 0 means the system's default."""
     allow_vacuous: bool = False
@@ -190,7 +191,7 @@ class Run:
 
     @property
     def _built_in_faults(self) -> list[str]:
-        return [fault for fault in self.faults if isinstance(fault, str)]
+        return [fault for fault in self.faults if isinstance(fault, str) and fault in FAULTS]
 
     @property
     def _commands(self) -> list[CommandFault]:
@@ -222,6 +223,7 @@ class Run:
     def _validate(self) -> None:
         """Raise DscheckError if the settings contradict each other, or the system does not support them."""
         require_offered(self.database, self.workload)
+        select_steps(self.database, (fault for fault in self.faults if isinstance(fault, str)), FAULTS)
         for fault in self.faults:
             if isinstance(fault, CommandFault) and self._fault_names.count(fault.name) > 1:
                 raise DscheckError(f"two faults have the name {fault.name}: rename one")

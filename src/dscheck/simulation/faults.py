@@ -31,7 +31,7 @@ from __future__ import annotations
 from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from itertools import permutations, product
 from random import Random
@@ -47,7 +47,7 @@ from dscheck.simulation.disk_errors import DiskFault, describe_disk_errors
 from dscheck.simulation.events import RandomStream
 from dscheck.simulation.network import MAX_DELAY, LinkFault, Packet
 from dscheck.simulation.nodes import Node, Watch
-from dscheck.simulation.settings import DISK_ERROR, LINK_PARTITION, NETWORK_FAULTS
+from dscheck.simulation.settings import DISK_ERROR, FAULT_KINDS, LINK_PARTITION, NETWORK_FAULTS
 from dscheck.simulation.world import World
 
 VIRTUAL_FAULTS: Final = ("clock", "power", DISK_ERROR)
@@ -85,7 +85,10 @@ class SimulatedNodes(Nodes):
 
     def find_leader(self, step: FaultStep) -> str:
         """Return the node that sends most. It stands in for the leader, which nodes do not report."""
-        return self._world.network.find_busiest(step.nodes)
+        absent = self.list_absent()
+        return self._world.network.find_busiest(
+            [name for name in step.nodes if name not in absent] or step.nodes
+        )
 
     def watch(self, node: str, step: FaultStep, action: Callable[[], None]) -> Callable[[], bool]:
         """Run the action at the step's trigger.
@@ -115,6 +118,9 @@ class SimulatedNodes(Nodes):
         for node in list_nodes_to_stop(self._world, step):
             node.fault_times.remove(time)
         fault.detail = join_with_and(sorted(fault.nodes))
+        if step.kind in self._world.settings.own_steps:  # `end_when_done` runs it
+            fault.detail = join_with_and(fault.nodes)
+            return nullcontext()
         if step.kind in NETWORK_FAULTS:
             return self._apply([self._prepare_links(step, fault)])
         if step.kind == "clock":
@@ -246,6 +252,8 @@ def describe_fault_step(step: FaultStep, injection: Injection | None) -> str:
     if injection is None or injection.fault is None:
         return f"{step.fault} (not reached)"
     fault = injection.fault
+    if step.kind not in FAULT_KINDS:  # a step of the user's system
+        return f"{step.kind} {fault.detail}" + (f" ({fault.error})" if fault.error else "")
     text = f"{step.kind} {fault.detail} for {format_duration(step.duration / SECOND)}"
     if step.trigger not in _TRIGGER_WORDS:
         return text

@@ -39,7 +39,7 @@ from dscheck.simulation.trace import DiskEvent, Failure
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
 _MIN_LOOKAHEAD: Final = 200 * MICROSECOND
-_MAX_LOOKAHEAD: Final = 10 * MILLISECOND
+MAX_LOOKAHEAD: Final = 10 * MILLISECOND
 """The most that a turn may run ahead of the run's clock."""
 KEPT_LOG_BYTES: Final = 2**20
 
@@ -293,13 +293,15 @@ class Node:
             self._surroundings.disk_events.append(DiskEvent(turn.time, self.name, "error"))
         if turn.exit_status is not None:
             process.has_exited = True
-            if process.disk_fault:
-                self._events.schedule(turn.time, self._stop_after_disk_error, process)
-            else:
-                text = f"{self.name} {_describe_exit(turn.exit_status)}"
-                self._events.fail_at(turn.time, Failure("exit", self.name, text))
+            self._handle_exit(process, turn.time, turn.exit_status)
         elif turn.wake_time is not None:
             self._request_turn(process, turn.wake_time)
+
+    def _handle_exit(self, process: Process, time: int, status: int) -> None:
+        if process.disk_fault:
+            self._events.schedule(time, self._stop_after_disk_error, process)
+        else:
+            self._events.fail_at(time, Failure("exit", self.name, f"{self.name} {_describe_exit(status)}"))
 
     def _stop_after_disk_error(self, process: Process) -> None:
         if process is self._process and process.disk_fault:
@@ -315,8 +317,8 @@ class Node:
         if not self.machine.rules.scales_lookahead:
             wanted = 2 * last
         else:
-            wanted = max(4 * last, min(self._network.latency, _MAX_LOOKAHEAD // 2))
-        return min(max(wanted, _MIN_LOOKAHEAD), _MAX_LOOKAHEAD)
+            wanted = max(4 * last, min(self._network.latency, MAX_LOOKAHEAD // 2))
+        return min(max(wanted, _MIN_LOOKAHEAD), MAX_LOOKAHEAD)
 
     def _drain_inbox(self, process: Process) -> bytes:
         """Empty the inbox, and return its messages as lines of input."""

@@ -302,6 +302,8 @@ class _RuleRunner:
         A step with a trigger cannot be shortened so, because its beginning is not known. Its duration is
         drawn here, as is that of an action with its own limit.
         """
+        if step.kind in self._world.settings.own_steps:  # it lasts until its method returns
+            return step
         duration = max(0, self._world.settings.duration - step.time)
         if action.duration or step.trigger != "time":
             longest = action.duration or self._rule.interval or duration
@@ -323,6 +325,8 @@ class _RuleRunner:
             return tuple(rng.sample(nodes, 2))
         if fault == "partition":
             return nodes[: rng.randint(1, len(names) // 2)]
+        if fault in self._world.settings.own_steps:
+            return (rng.choice(nodes) if is_varied else target,)
         # `NODE_FAULTS` are plain ones, such as pause and kill. The others list all nodes, the target first:
         # faults of messages, and variants such as `kill:leader`, which choose their nodes when they begin.
         if fault not in NODE_FAULTS:

@@ -21,6 +21,7 @@ from dscheck.harness.plan import (
     MILLISECOND,
     SECOND,
     get_fault_kind,
+    list_variants,
     require_range,
     require_shape,
     require_time,
@@ -66,6 +67,8 @@ class Settings:
     concurrency: int | None = None
     """The most calls in progress, spread evenly over the nodes. None means no limit."""
     faults: tuple[str, ...] = ()
+    own_steps: tuple[str, ...] = ()
+    """The kinds among `faults` that are methods of the user's system; see `recording/steps.py`."""
     latency: int | None = None
     """The mean latency of messages between nodes and services (such as `lin-kv`). None: each run draws it."""
     latency_distribution: Distribution | None = None
@@ -130,7 +133,7 @@ class Settings:
         if self.latency_distribution is not None:
             require_choice("latency_distribution", self.latency_distribution, Distribution)
         for fault in self.faults:
-            if fault not in FAULTS:
+            if fault not in self.known_faults:
                 raise OptionError(f"there is no fault {fault!r:.80}. {suggest(fault, FAULTS)}")
             if self.nodes < (needed := count_needed_nodes(fault)):
                 raise OptionError(f"{fault} affects messages between nodes, so use at least {needed} nodes")
@@ -145,7 +148,7 @@ class Settings:
 
     @property
     def known_faults(self) -> tuple[str, ...]:
-        return FAULTS
+        return (*FAULTS, *list_variants(self.own_steps))
 
     @property
     def calls(self) -> int:
@@ -168,7 +171,10 @@ class Settings:
         return self.max_output or min(2**26 + 1024 * self.message_limit, 2**30)
 
     def to_json(self) -> dict[str, Any]:
-        return {**asdict(self), "faults": list(self.faults), "drawn": list(self.drawn)}
+        data = asdict(self) | {name: list(getattr(self, name)) for name in _LISTS}
+        if not self.own_steps:
+            del data["own_steps"]
+        return data
 
     @classmethod
     def from_json(cls, data: Any) -> Settings:
@@ -180,11 +186,12 @@ class Settings:
             field.name: data[field.name] for field in fields(cls) if field.name in data
         }
         try:
-            return cls(**values | {"faults": tuple(data["faults"]), "drawn": tuple(data.get("drawn", ()))})
+            return cls(**values | {name: tuple(data.get(name, ())) for name in _LISTS})
         except OptionError as error:
             raise StoredFileError(f"settings: {error}") from None
 
 
+_LISTS: Final = ("faults", "own_steps", "drawn")
 _SETTINGS_SHAPE: Final[Shape] = {
     **dict.fromkeys(
         ("nodes", "duration", "reply_timeout", "init_timeout", "recovery_timeout", "settle"), int
@@ -197,6 +204,7 @@ _SETTINGS_SHAPE: Final[Shape] = {
     "concurrency?": (int, None),
     **dict.fromkeys(("backlog?", "keys?", "revision?"), int),
     **dict.fromkeys(("key_lifetime?", "read_weight?"), float),
+    "own_steps?": [str],
     "drawn?": [str],
     **dict.fromkeys(("late_replies?", "starts_slowly?"), bool),
 }

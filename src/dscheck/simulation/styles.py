@@ -124,6 +124,14 @@ class _Choices:
         restart = self.draw_actions(CRASHES, duration=_RESTART, nodes=self._settings.node_names)
         return FaultRule(restart, interval=100 * self._settings.duration)  # the last call ends this wait
 
+    def draw_own_steps(self, chance: float) -> Iterator[FaultRule]:
+        """Yield a rule for each step of the user's system, with this chance. Some add a crash to it."""
+        for fault in self._settings.faults:
+            if get_fault_kind(fault) in self._settings.own_steps and self.rng.random() < chance:
+                crash = self.draw_actions(CRASHES, chance=0.3, duration=_RESTART, trigger_share=1)
+                action = Action(fault, variety=0.2 if crash else 0.8)
+                yield FaultRule((action, *crash), self.draw_interval(0.5, 4), calls=2, restarts=8)
+
     def draw_message_faults(self, chance: float) -> Iterator[FaultRule]:
         """Yield a rule for each fault of messages, such as `drop`. Each has its fault with this chance."""
         for kind in MESSAGE_FAULTS:
@@ -305,6 +313,9 @@ def draw_rules(settings: Settings, seed: int) -> tuple[FaultRule, ...]:
     # short simulation needs a run in which calls do. So it gets only the mild rules that are added below.
     if seed == 0 and len(settings.faults) > 2:
         rules = []
+    own_choices = _Choices(settings, Random(f"{seed} own steps"))
+    if seed:
+        rules += own_choices.draw_own_steps(chance=1 if style is _MIXED else 0.75)
     # The mixed style has every fault. And if the user chose only one fault, no run is left without it.
     if style is _MIXED or (not rules and len(settings.faults) == 1):
         rules += _add_remaining_faults(settings, rules)

@@ -88,7 +88,7 @@ class Failure(NamedTuple):
 class Limit(NamedTuple):
     """A limit that ended the run early, so that it cannot pass."""
 
-    kind: Literal["messages", "output", "time"]
+    kind: Literal["messages", "output", "time", "steps"]
     doubt: Doubt
 
 
@@ -152,5 +152,8 @@ class Run:
 
 
 def list_struck_kinds(run: Run) -> set[str]:
-    """Return the kinds of the faults that took effect: they hit a message or a running program."""
-    return {fault.kind for fault in run.faults if fault.has_struck}
+    """Return the kinds of the faults that took effect: they hit a message or a running program.
+
+    A step of the user's system may have had an effect before it failed.
+    """
+    return {fault.kind for fault in run.faults if fault.has_struck or fault.error}

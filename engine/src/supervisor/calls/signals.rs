@@ -68,6 +68,14 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
+    /// Sends a signal to the first process of each program, as an operator does to shut a server down.
+    pub fn signal_programs(&mut self, signal: i32) {
+        for root in self.roots.iter().filter(|&&root| self.threads.get(root).is_some()) {
+            root.signal_process(signal);
+        }
+        self.expect_signal(None);
+    }
+
     /// Notes that a signal may be pending for one thread, or for any.
     pub(in crate::supervisor) fn expect_signal(&mut self, target: Option<Tracee>) {
         for thread in self.threads.iter_mut().filter(|thread| target.is_none_or(|id| id == thread.id)) {

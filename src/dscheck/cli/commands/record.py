@@ -33,7 +33,7 @@ from dscheck.cli.output.progress import progress_option
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.option_names import format_flag, use_formatter
-from dscheck.common.options import from_arguments
+from dscheck.common.options import OptionError, from_arguments
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -42,7 +42,8 @@ from dscheck.recording.command_faults import CommandFault
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.lookup import parse_file_path
 from dscheck.recording.run import Run
-from dscheck.recording.systems import format_system_source, resolve_system
+from dscheck.recording.steps import select_steps
+from dscheck.recording.systems import resolve_system
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 from dscheck.simulation.settings import FAULTS as SIMULATED_FAULTS
 
@@ -115,9 +116,9 @@ _OPTIONS: Final = (
         "faults",
         metavar="FAULT",
         multiple=True,
-        type=click.Choice([*FAULTS, *_ONLY_SIMULATED_FAULTS]),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}. "
-        f"With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}.",
+        f"With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}. "
+        "Or a method of your system that is marked with @step.",
     ),
     _system_option(
         "--plan",
@@ -311,8 +312,12 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
     if options["endpoint"] is not None:
         url = _add_endpoint(url, options["endpoint"])
     system = system.identify(url)  # the server there may be a related product, with a class of its own
+    try:
+        select_steps(system, options["faults"], FAULTS)
+    except OptionError as error:
+        raise click.BadParameter(str(error), param_hint="'--fault'") from None
     if options["plan"]:
-        options = apply_plan(ctx, options["plan"], format_system_source(system), options)
+        options = apply_plan(ctx, options["plan"], system, options)
     workload_name = options.pop("name") or system.default_workload
     workload_class = load_workload_class(workload_name)
     workload = workload_class(options["keys"], skew=options["skew"], longest=options["longest"])

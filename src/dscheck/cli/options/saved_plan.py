@@ -15,17 +15,23 @@ import click
 from click.core import ParameterSource
 
 from dscheck.common.errors import DscheckError
+from dscheck.harness.plan import list_variants
 from dscheck.recording.faults import FAULTS
 from dscheck.recording.plan_file import read_plan
+from dscheck.recording.steps import list_steps
+from dscheck.recording.systems import format_system_source
+from dscheck.recording.systems.system import System
 
 _TIMES: Final = click.FloatRange(0, 10**9)
 """The valid range of a number whose option has no range of its own: a duration in seconds."""
 
 
-def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, Any]) -> dict[str, Any]:
+def apply_plan(
+    ctx: click.Context, path: Path, system: type[System], options: dict[str, Any]
+) -> dict[str, Any]:
     """Return `options` with the plan's faults, and its values for the options that were not given.
 
-    `system` is the name of the system on the command line. The plan has two groups of options. Its
+    `system` is the system on the command line. The plan has two groups of options. Its
     `load_options`, such as the number of clients, apply to any system. Its `system_options`, such as the
     isolation level, the server's program and its settings, apply only to the system that it was saved for.
     The exception is the number of nodes, which always applies. Server settings on the command line are added
@@ -49,7 +55,8 @@ def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, A
     # The keys are the names of the command's parameters; `name` is that of the workload.
     stored = {**saved.load_options, "name": saved.workload, "seed": saved.plan.seed}
     stored["node_names"] = ",".join(saved.node_names) if saved.node_names and given_commands else None
-    stored |= saved.system_options if system == saved.system else {"nodes": saved.system_options["nodes"]}
+    is_same_system = format_system_source(system) == saved.system
+    stored |= saved.system_options if is_same_system else {"nodes": saved.system_options["nodes"]}
     stored["nodes"] = stored["nodes"] or None  # 0 stands for the system's default
     values = {
         name: value
@@ -58,8 +65,9 @@ def apply_plan(ctx: click.Context, path: Path, system: str, options: dict[str, A
     }
     _check_ranges(ctx, values, path)
     values["server_settings"] = {**stored.get("server_settings", {}), **options["server_settings"]}
-    # The option `faults` has only built-in faults. A user's command of the same name replaces such a fault.
-    faults = tuple(name for name in saved.faults if name in FAULTS and name not in given_commands)
+    # The option `faults` has built-in faults and the system's steps. A command of the same name replaces one.
+    known = (*FAULTS, *list_variants(list_steps(system)))
+    faults = tuple(name for name in saved.faults if name in known and name not in given_commands)
     return {**options, **values, "faults": faults, "plan": saved.plan}
 
 

@@ -21,6 +21,7 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from dscheck.recording.processes import Server, find_free_port, wait_until
+from dscheck.recording.steps import list_absent_nodes
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.interfaces import describe_workloads, find_interface
 from dscheck.recording.systems.invalid import mark_invalid, raise_if_invalid
@@ -109,13 +110,14 @@ class JsonLinesSystem(System):
         return None
 
     def _poll_leadership(self) -> list[bool | None]:
-        return [self._query_leadership(node) for node in range(len(self.clients))]
+        absent = list_absent_nodes(self)
+        return [node not in absent and self._query_leadership(node) for node in range(len(self.clients))]
 
     def answers(self, node: int = 0) -> bool:
         return self._query_leadership(node) is not None
 
     def leader(self) -> int | None:
-        """Return the leader; None unless all nodes respond, and exactly one of them claims to lead."""
+        """Return the leader; None unless all started nodes respond, and exactly one claims to lead."""
         replies = self._poll_leadership()
         return replies.index(True) if None not in replies and replies.count(True) == 1 else None
 

@@ -40,7 +40,7 @@ from dscheck.simulation.diagram.events import (
 )
 from dscheck.simulation.diagram.selection import Gap, Row, is_echo, select_rows
 from dscheck.simulation.services import SERVICE_NAMES
-from dscheck.simulation.settings import NODE_FAULTS
+from dscheck.simulation.settings import NETWORK_FAULTS, NODE_FAULTS
 from dscheck.simulation.trace import Fate, Run
 
 _CLIENT_LANE: Final = "clients"
@@ -177,9 +177,10 @@ def _render_faults(layout: _Layout) -> Iterator[str]:
         height = ends.get(id(fault), layout.height) - top
         if not height:  # within one gap
             continue
-        if fault.kind in NODE_FAULTS:
+        if fault.kind not in NETWORK_FAULTS:
+            kind = fault.kind if fault.kind in NODE_FAULTS else "own-step"
             for x in map(layout.get_x, fault.nodes):
-                yield element("rect", x=x - 9, y=top, width=18, height=height, class_=f"outage {fault.kind}")
+                yield element("rect", x=x - 9, y=top, width=18, height=height, class_=f"outage {kind}")
         else:
             left = list(layout.lanes.values())[1] - 20  # the first lane is the clients'
             width = layout.right - left - 8

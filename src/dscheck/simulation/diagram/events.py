@@ -89,7 +89,7 @@ class FaultEvent:
         if self.is_end:
             return f"end of {description}"
         # A fault has struck if it hit something, such as a message or a running program.
-        return description if self.fault.has_struck else f"{description} (no effect)"
+        return description if self.fault.has_struck else f"{description} ({self.fault.error or 'no effect'})"
 
 
 @dataclass(eq=False)

@@ -44,7 +44,7 @@ class ServerMachine(SupervisedMachine):
         self._programs: list[tuple[Program, User | None]] = []
         """What `start` runs: each command with its user, or with None to keep the default user."""
         self._is_running = False
-        """Whether it has ever been started."""
+        """Whether it was started, and has not been killed since."""
 
     def join_network(self, address: bytes) -> None:
         """Give it an IPv4 address, of four bytes. Call this before the first start."""
@@ -64,6 +64,25 @@ class ServerMachine(SupervisedMachine):
         self._programs.append((program, user))
         if self._is_running:
             self._execute_as(program, user, "add_program")
+
+    def count_programs(self) -> int:
+        return len(self._programs)
+
+    def replace_programs(self, program: Program, user: User | None) -> None:
+        """Let each later start run only this program."""
+        self._programs = [(program, user)]
+
+    def send_signal(self, number: int) -> None:
+        """Signal the first process of each program. It handles the signal in the next turn."""
+        self._request("signal a node", ("signal_programs", (number,)))
+
+    def kill(self) -> None:
+        self._is_running = False
+        super().kill()
+
+    def lose_power(self, seed: int) -> int:
+        self._is_running = False
+        return super().lose_power(seed)
 
     def start(self, seed: int) -> None:
         """Start all programs that were added. `seed` determines their entropy and their schedule.

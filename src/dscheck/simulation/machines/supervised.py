@@ -143,6 +143,11 @@ class SupervisedHost(Host):
         visible = set(_find_own_files(program, self._folders)) - {self.working_folder}
         return self._connect(program, machine_class, sorted({*visible, *self._visible}))
 
+    def list_hidden_files(self, program: Program, first: Program) -> list[str]:
+        """Return the existing paths that `program` names, but a machine created for `first` lacks."""
+        visible = {*_find_own_files(first, self._folders), *self._visible, self.working_folder}
+        return sorted(filter(os.path.exists, set(_find_own_files(program, self._folders)) - visible))
+
     def _connect(self, program: Program, machine_class: type[_Machine], visible: list[str]) -> _Machine:
         """Create a machine: pass one end of a new socket to the launcher, which forks a supervisor for it."""
         own_end, supervisor_end = socket.socketpair(type=socket.SOCK_SEQPACKET)

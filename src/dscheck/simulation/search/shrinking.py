@@ -33,7 +33,7 @@ from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
 from dscheck.simulation.search.differences import Difference, compare_runs
 from dscheck.simulation.search.trial import Status, Trial
 from dscheck.simulation.search.witness import list_witness_times
-from dscheck.simulation.settings import DISK_ERROR, NODE_FAULTS
+from dscheck.simulation.settings import DISK_ERROR, MESSAGE_FAULTS
 from dscheck.simulation.trace import list_struck_kinds
 
 _SHORT_FAULT: Final = 20 * MILLISECOND
@@ -247,7 +247,7 @@ def _list_simpler(step: Step) -> Iterator[FaultStep]:
         yield replace(step, fault=step.fault.replace(DISK_ERROR, "kill"), amount=0, only="")
         if step.amount:
             yield replace(step, amount=0)
-    if step.kind in (*NODE_FAULTS, "partition") and len(step.nodes) > 1:
+    if step.kind not in MESSAGE_FAULTS and len(step.nodes) > 1:
         yield from (replace(step, fault=step.kind, nodes=(node,)) for node in step.nodes)
     if step.trigger != "time":
         yield replace(step, trigger="time", trigger_count=1)

@@ -51,6 +51,8 @@ class Statistics:
     """
     struck: Counter[str] = field(default_factory=Counter)
     """Those of them that took effect: they hit a message or a running program."""
+    errors: dict[str, str] = field(default_factory=dict)
+    """The last error of each step of the user's system."""
     messages: Counter[str] = field(default_factory=lambda: Counter(all=0, servers=0))
     """Under `all`, every message. Under `servers`, those among nodes and built-in services, as in Maelstrom.
 
@@ -71,6 +73,8 @@ class Statistics:
             for name in {fault.name, fault.kind}.intersection(run.settings.faults) or {fault.kind}:
                 counts.injected[name] += 1
                 counts.struck[name] += fault.has_struck
+                if fault.error:
+                    counts.errors[name] = fault.error
         servers = {*run.settings.node_names, *SERVICE_NAMES}
         sent = [message for message in run.messages if message.fate != "duplicated"]
         internal = sum(message.sender in servers and message.receiver in servers for message in sent)
@@ -100,6 +104,7 @@ class Statistics:
             self.outcomes[name].update(parts)
         self.injected.update(other.injected)
         self.struck.update(other.struck)
+        self.errors.update(other.errors)
         self.messages.update(other.messages)
         self.reply_latencies.update(other.reply_latencies)
         self.stable_latencies.update(other.stable_latencies)

@@ -29,7 +29,7 @@ from dscheck.common.account import Account, Doubt, Exercise, Omission
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration, join_first, plural
 from dscheck.common.option_names import format_option
-from dscheck.harness.account import NO_FINAL_READ
+from dscheck.harness.account import NO_FINAL_READ, explain_failed_step
 from dscheck.harness.plan import SECOND, get_fault_kind
 from dscheck.simulation.machines.machine import Caveats
 from dscheck.simulation.search.differences import Difference
@@ -223,6 +223,8 @@ class Tally:
     def _explain_untested_fault(self, name: str) -> Doubt:
         if self._uncounted.struck[name]:
             return Doubt(f"no run passed in which the fault {name} took effect", "see the nodes' logs")
+        if error := self._counted.errors.get(name):
+            return explain_failed_step(name, error)
         remedy = f"raise {format_option('runs')}"
         if not self._counted.injected[name]:
             return Doubt(f"the fault {name} was never injected", remedy)

@@ -26,6 +26,7 @@ from dscheck.recording.runtime import sleep
 from dscheck.recording.systems.system import System
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.faults import SimulatedNodes
+from dscheck.simulation.servers.steps import StepRunner
 from dscheck.simulation.servers.tasks import Task
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.workloads import locate_errors
@@ -43,8 +44,11 @@ class SystemNodes(SimulatedNodes):
 
     _world: ServerWorld
 
-    def __init__(self, world: ServerWorld, system: System, primary: int | None, *, promotes: bool) -> None:
+    def __init__(
+        self, world: ServerWorld, system: System, primary: int | None, steps: StepRunner, *, promotes: bool
+    ) -> None:
         super().__init__(world)
+        self._steps = steps
         self._system, self._primary, self._promotes = system, primary, promotes
         self._health_check: Task | None = None
         self._promotion: Task | None = None
@@ -54,7 +58,20 @@ class SystemNodes(SimulatedNodes):
 
         A query of the system would take simulated time, and so delay the fault.
         """
-        return super().find_leader(step) if self._primary is None else self.names[self._primary]
+        is_known = self._primary is not None and self._primary not in self._absent
+        return self.names[self._primary or 0] if is_known else super().find_leader(step)
+
+    @property
+    def _absent(self) -> list[int]:
+        return [node for node, name in enumerate(self.names) if self._world.servers[name].is_absent]
+
+    def list_absent(self) -> Sequence[str]:
+        return [self.names[node] for node in self._absent]
+
+    def end_when_done(self, fault: Fault, end: Callable[[], None]) -> bool:
+        if is_own_step := fault.kind in self._world.settings.own_steps:
+            self._steps.start(fault, end)
+        return is_own_step
 
     def prepare(self, step: FaultStep, time: int, fault: Fault) -> AbstractContextManager[None]:
         """Return the context in which a fault is active."""
@@ -80,7 +97,7 @@ class SystemNodes(SimulatedNodes):
         return [
             node
             for node, link in enumerate(links)
-            if any(link_fault.fault is partition for link_fault in link.faults)
+            if node not in self._absent and any(link_fault.fault is partition for link_fault in link.faults)
         ]
 
     @property
@@ -106,15 +123,16 @@ class SystemNodes(SimulatedNodes):
         return False
 
     def _wait_until_healthy(self) -> None:
-        while self._is_promoting or not is_healthy(self._system):
+        while self._is_promoting or not is_healthy(self._system, self._absent):
             sleep(_CHECK_INTERVAL_SECONDS)
 
     def list_silent(self) -> Sequence[str]:
         """Return the nodes that do not respond to a health check; all, if the check itself hangs."""
         silent: list[int] = []
-        task = self._start(lambda: silent.extend(list_silent_nodes(self._system)))
+        present = [name for name in self.names if name not in self.list_absent()]
+        task = self._start(lambda: silent.extend(list_silent_nodes(self._system, self._absent)))
         has_ended = self._world.events.advance(self._world.settings.recovery_timeout, lambda: task.is_done)
-        return [self.names[node] for node in silent] if has_ended else self.names
+        return [self.names[node] for node in silent] if has_ended else present
 
     def _start(self, function: Callable[[], None]) -> Task:
         """Run the driver's code as a task, on the client that sets up the nodes."""

@@ -41,6 +41,41 @@ class ServerNode(Node):
     ) -> None:
         super().__init__(name, machine, (), surroundings)
         self._send_segment, self._find_name = send, find_name
+        self.is_absent = True
+        """Whether the system has not started it, or has stopped it on purpose. It may then exit."""
+        self._is_shut_down = True
+        """Whether it stays down until `bring_up`, whatever faults end."""
+
+    def bring_up(self) -> None:
+        """Start it for the system. If a fault holds it down, it starts when that ends."""
+        self.shut_down()
+        self.is_absent = self._is_shut_down = False
+        self.start()
+
+    def shut_down(self) -> None:
+        """Kill its programs for the system."""
+        self.is_absent = True
+        if not self._is_shut_down:
+            self._is_shut_down = True
+            self.kill(loses_power=False)
+
+    def send_signal(self, number: int) -> Callable[[], bool]:
+        """Signal its programs. Return a function that says whether they have ended since."""
+        process = self._process
+        if process:
+            self.machine.send_signal(number)
+            self.request_turn()
+        return lambda: process is None or process is not self._process
+
+    def _handle_exit(self, process: Process, time: int, status: int) -> None:
+        def clean_up() -> None:
+            if process is self._process:
+                self.shut_down()
+
+        if self.is_absent:
+            self._events.schedule(time, clean_up)
+        else:
+            super()._handle_exit(process, time, status)
 
     def request_turn(self) -> None:
         if self._process:

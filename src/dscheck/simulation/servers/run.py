@@ -32,6 +32,7 @@ from dscheck.harness.recovery import RecoveryRules
 from dscheck.histories.history import FINDINGS, Finding
 from dscheck.recording.processes import limit_starts
 from dscheck.recording.run import build_header
+from dscheck.recording.steps import list_steps
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.workloads.workload import Workload, has_final_read
@@ -46,6 +47,7 @@ from dscheck.simulation.servers.half_open import HalfOpenConnections
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.load import ServerLoad
 from dscheck.simulation.servers.runtime import SimulatedRuntime
+from dscheck.simulation.servers.steps import StepRunner
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.settings import DISK_ERROR, Settings
@@ -69,6 +71,7 @@ class _Started(NamedTuple):
     system: System
     primary: int | None
     """Its leader's index, if it has one and supports `failover`, the fault that promotes a replica."""
+    session_errors: tuple[type[BaseException], ...]
 
 
 def execute_on_servers(
@@ -113,13 +116,15 @@ def _set_up(runtime: SimulatedRuntime, target: SimulatedSystem, workload: Worklo
             target.start(runtime.network, syncs=syncs) as system,
             world.sessions,
         ):
-            _prepare(system, workload)
-            results.append(_Started(system, system.leader() if system.supports_failover else None))
+            errors = _prepare(system, workload)
+            results.append(_Started(system, system.leader() if system.supports_failover else None, errors))
             world.tasks.wait(None)
 
     world.tasks.start(SETUP_CLIENT, keep_started)
     _wait_for_setup(world, target.system_class.name, lambda: bool(results))
     runtime.refusals.raise_first()
+    if world.nodes and list_steps(target.system_class):
+        world.create_absent_nodes()
     if len(world.nodes) < world.settings.nodes:
         runtime.refusals.refuse("does not start a `Server` on each of its hosts")
     if target.promotes and results[0].primary is None:  # `promotes`: the run has the fault `failover`
@@ -149,13 +154,15 @@ def _wait_for_setup(world: ServerWorld, name: str, has_ended: Callable[[], bool]
         raise DscheckError(f"the setup of {name} did not end: {cause.doubt}") from None
 
 
-def _prepare(system: System, workload: Workload) -> None:
+def _prepare(system: System, workload: Workload) -> tuple[type[BaseException], ...]:
+    """Let the workload prepare its data. Return the `errors` of the system's sessions."""
     with closing(system.session()) as session, locate_errors():
         expected_errors: tuple[type[BaseException], ...] = (NoEffect, *session.errors)
         try:
             workload.prepare(session)
         except expected_errors as error:
             raise DscheckError(f"cannot prepare the workload: {error}") from error
+        return session.errors
 
 
 class _ServerExecution(Execution):
@@ -183,9 +190,9 @@ class _ServerExecution(Execution):
             retry_interval=_RETRY_INTERVAL,
             settle=to_nanoseconds(system.settle_seconds),
         )
-        super().__init__(
-            world, plan, SystemNodes(world, system, started.primary, promotes=promotes), load, rules
-        )
+        steps = StepRunner(world, system, started.session_errors)
+        nodes = SystemNodes(world, system, started.primary, steps, promotes=promotes)
+        super().__init__(world, plan, nodes, load, rules)
 
     def _build_account(self) -> Account:
         """Return what the run covered and assumed, for its report."""

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import re
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, suppress
+from pathlib import Path
 from typing import Any, Final, Protocol, cast
 
+from dscheck.harness.plan import SECOND
 from dscheck.recording.network.hosts import Network
-from dscheck.recording.processes import Server
-from dscheck.recording.runtime import REAL, get_runtime, use_runtime
+from dscheck.recording.processes import Server, get_start_timeout, wait_until
+from dscheck.recording.runtime import REAL, get_runtime, sleep, use_runtime
 from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.server import User
+from dscheck.simulation.nodes import MAX_LOOKAHEAD
 from dscheck.simulation.servers.files import SystemFolder
+from dscheck.simulation.servers.nodes import ServerNode
 from dscheck.simulation.servers.refusals import Refusals
 from dscheck.simulation.servers.world import ServerWorld
 
@@ -30,10 +35,10 @@ class _Simulation(Protocol):
 
 
 class SimulatedServer(Server):
-    """A server on a simulated machine. Once it has started, only faults stop and restart it.
+    """A server on a simulated machine. After the setup, only faults and steps stop and start it.
 
-    If it exits, the run ends, so the system's code never sees it as ended (`_has_ended`). Of the inherited
-    fields, `_settings` has additional environment variables, and `_should_run` is true once it has started.
+    If it fails, the run ends, so the system's code never sees it as ended (`_has_ended`). Of the inherited
+    fields, `_settings` has additional environment variables, and `_should_run` is not changed by faults.
     """
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -45,17 +50,38 @@ class SimulatedServer(Server):
         self._node_name = names[self._number - 1] if self._number else ""
 
     def start(self) -> None:
-        runtime, folder = self._runtime, self._runtime.folder
+        runtime, world = self._runtime, self._runtime.world
         if not self._number:
             runtime.refusals.refuse("starts a `Server` without a `host`; pass one of `self.network.hosts`")
-        if self._should_run or runtime.is_set_up:
+        if world.running_step and not world.servers[self._node_name].is_absent:
+            runtime.refusals.refuse("starts a server on a running node; stop that first, or raise NoEffect")
+        if self._should_run or (runtime.is_set_up and not world.running_step):
             runtime.refusals.refuse("starts a server after its setup, or twice")
+        world.start_server(self._number, self._resolve_program(), self._owner, runtime.folder.read())
+        self._should_run = True
+
+    def set_command(self, command: Sequence[str | Path]) -> None:
+        super().set_command(command)
+        if self._should_run and (node := self._find_node_to_change()):
+            self._runtime.world.copy_files(node.name, self._runtime.folder.read(), self._owner)
+            node.machine.replace_programs(self._resolve_program(), self._owner)
+
+    @property
+    def _owner(self) -> User | None:
+        return self._user and (self._user.pw_uid, self._user.pw_gid)
+
+    def _resolve_program(self) -> Program:
+        """Return its command and environment as the machine gets them."""
+        world, folder = self._runtime.world, self._runtime.folder
         real = Program.resolve(self._command, self._settings)
         variables = {name: folder.translate(value) for name, value in real.environment.items()}
         program = Program(tuple(map(folder.translate, real.command)), variables)
-        user = self._user and (self._user.pw_uid, self._user.pw_gid)
-        runtime.world.start_server(self._number, program, user, folder.read())
-        self._should_run = True
+        if world.running_step and (hidden := world.list_hidden_files(self._node_name, program)):
+            self._runtime.refusals.refuse(
+                f"starts a command that needs {hidden[0]}, but a node has its own temporary folders; "
+                "move that elsewhere, or beside the files of the first command"
+            )
+        return program
 
     def run(self, seconds: float) -> int | None:
         """Run a setup command in real time, and return its exit status.
@@ -89,16 +115,41 @@ class SimulatedServer(Server):
     def _has_ended(self) -> bool:
         return False
 
-    def kill(self) -> None:
-        """Refuse to stop a server that should run. After a failed start, there is nothing to stop.
+    def _find_node_to_change(self) -> ServerNode | None:
+        """Return the node of a started server, if a step is running. Otherwise note a refusal.
 
         The refusal is only noted. So it has no effect when the system shuts down after the run.
         """
-        if self._should_run:
-            self._runtime.refusals.note("stops a server itself")
+        world, refusals = self._runtime.world, self._runtime.refusals
+        if not world.running_step:
+            refusals.note("stops a server itself, or changes its command; only a method with @step may")
+            return None
+        node = world.servers[self._node_name]
+        if node.machine.count_programs() > 1:
+            refusals.refuse("stops or changes one of several servers on a host")
+        return node
 
-    def stop(self, by: signal.Signals) -> None:
-        self.kill()
+    def expect_exit(self) -> None:
+        if self._should_run and (node := self._find_node_to_change()):
+            self._should_run, node.is_absent = False, True
+
+    def kill(self) -> None:
+        if node := self._begin_stopping():
+            node.shut_down()
+            sleep(MAX_LOOKAHEAD / SECOND)  # the machine may have run ahead, and must not start in its past
+
+    def stop(self, by: signal.Signals = signal.SIGTERM) -> None:
+        if node := self._begin_stopping():
+            if by not in (signal.SIGKILL, signal.SIGSTOP):
+                wait_until(node.send_signal(int(by)), get_start_timeout())
+            self.kill()
+
+    def _begin_stopping(self) -> ServerNode | None:
+        """Return its node, unless there is nothing to stop, or that is refused."""
+        self.expect_exit()
+        world = self._runtime.world
+        node = world.servers.get(self._node_name)
+        return node if world.running_step and node and node.is_absent else None
 
     def paused(self) -> AbstractContextManager[None]:  # type: ignore[override]
         self._runtime.refusals.refuse("pauses a server itself")

@@ -19,8 +19,10 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.harness.plan import get_fault_kind
 from dscheck.recording.faults import FAILOVER
 from dscheck.recording.faults import FAULTS as REAL_FAULTS
+from dscheck.recording.steps import select_steps
 from dscheck.recording.systems.system import System
 from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.search.request import SimulationRequest
@@ -79,7 +81,7 @@ def simulate_system(
         level: the guarantee to request from the system, such as an isolation level or a read mode.
         program: the server's executable, or its folder.
         server_settings: settings of the servers, by their own names.
-        faults: those of `simulate`, and `failover`.
+        faults: those of `simulate`, `failover`, and the system's own steps.
         rate: the operations per second of all clients together.
         keys: the number of keys; fewer keys cause more contention.
         skew: the Zipf exponent for choosing a key; with 0, all keys are equally likely.
@@ -110,13 +112,18 @@ def simulate_system(
         dict(server_settings or {}),
         promotes=FAILOVER in faults,
     )
+    own = (
+        [] if isinstance(faults, str) else select_steps(target.system_class, faults, (*FAULTS, *REAL_FAULTS))
+    )
     # The request takes each field from the argument of that name, except for the fields listed here. `sizes`
     # is the range of the numbers of nodes that the system supports, so the default is the smallest.
     request = from_arguments(
         SimulationRequest,
         given,
         nodes=target.system_class.sizes.start if nodes is None else nodes,
-        faults=faults if isinstance(faults, str) else list(map(_translate_fault, faults)),
+        faults=faults
+        if isinstance(faults, str)
+        else [_translate_fault(name) for name in faults if name not in own],
         concurrency=clients,
         runs=DEFAULT_RUNS if runs is None and time is None else runs,
         consistency=[consistency] if consistency else [],
@@ -126,7 +133,13 @@ def simulate_system(
         _locate(workload or target.system_class.default_workload, Workload),
         options={"keys": keys, "skew": float(skew), "longest": longest},
     )
-    settings = replace(request.build_settings(), max_messages=_MAX_SEGMENTS, max_output=_MAX_OUTPUT)
+    settings = replace(
+        request.build_settings(),
+        faults=tuple(sorted({*request.faults, *own})),
+        own_steps=tuple(sorted(set(map(get_fault_kind, own)))),
+        max_messages=_MAX_SEGMENTS,
+        max_output=_MAX_OUTPUT,
+    )
     setup = ServerSetup.create(target, factory, settings, request.consistency)
     return search(request, setup, into, progress, raise_on_interrupt=raise_on_interrupt)
 

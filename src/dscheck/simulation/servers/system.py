@@ -6,7 +6,7 @@ names one, checks that it can be simulated, and starts it for each run.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -15,10 +15,11 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import get_fault_kind
 from dscheck.recording.network.hosts import Network
+from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import format_system_source, load_system_class
 from dscheck.recording.systems.system import System, resolve_level
 from dscheck.simulation.servers.files import SetupResults
-from dscheck.simulation.settings import RESTARTS
+from dscheck.simulation.settings import FAULTS, RESTARTS
 
 SYSTEM_SHAPE: Final = {
     "source": str,
@@ -58,10 +59,11 @@ class SimulatedSystem:
         """The name under which the system lists `level`, or that of its default level."""
         return resolve_level(self.system_class, self.level)
 
-    def check(self, faults: Iterable[str]) -> None:
+    def check(self, faults: Sequence[str]) -> None:
         """Raise DscheckError if the class shows that it cannot be simulated with these faults."""
         system, reason = self.system_class, ""
         resolve_level(system, self.level)  # raises for a level that the system lacks
+        select_steps(system, faults, FAULTS)  # raises for a saved run whose step the class no longer has
         # `driver` names the system's client module, and `_simulated_driver` the one whose connections can be
         # simulated.
         if system.driver in ("sqlite3", "duckdb"):

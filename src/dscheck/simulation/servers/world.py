@@ -24,6 +24,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, closing
 from functools import cached_property
 
+from dscheck.harness.environment import Fault
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine, User
@@ -52,6 +53,10 @@ class ServerWorld(World):
         """The same as `nodes`, with the more precise type."""
         self._copied_files: dict[str, Entries] = {}
         """The system's files as each node got them."""
+        self._first_programs: dict[str, Program] = {}
+        """The program for which each node's machine was created."""
+        self.running_step: Fault | None = None
+        """The step of the user's system that is in progress. Only a step may stop servers."""
         self.transport = (
             Transport(self.network, events, self._deliver_in_order, self._notify)
             if settings.rules.has_tcp_states
@@ -73,30 +78,50 @@ class ServerWorld(World):
         `files` is the current content of the system's folder. `user` owns the files and runs the program.
         """
         name = self._names[host]
-        if is_new := name not in self.servers:
-            machine = self._host.create_machine_for(program, ServerMachine)
-            self._machines.enter_context(closing(machine)).join_network(pack_host(host))
-            parts = name, machine, self.surroundings, self._send, self._find_name
-            self.servers[name] = (
-                TcpNode(self.transport, *parts)
-                if isinstance(self.transport, Transport)
-                else EarlyNode(*parts)
-            )
-            self.nodes.clear()  # keep them in the order of their names, whichever started first
-            for other in self.settings.node_names:
-                if other in self.servers:
-                    self.nodes[other] = self.servers[other]
-        node = self.servers[name]
-        node.machine.write_files(list_changes(self._copied_files.get(name, {}), files), user)
-        self._copied_files[name] = files
-        node.machine.add_program(program, user)
-        if is_new:
-            node.start()
+        node = self.servers.get(name) or self._create_node(host, program)
+        self.copy_files(name, files, user)
+        if node.is_absent:
+            node.machine.replace_programs(program, user)
+            node.bring_up()
         else:
+            node.machine.add_program(program, user)
             node.request_turn()  # a machine runs only in its turns, so the new program starts in the next one
 
+    def copy_files(self, name: str, files: Entries, user: User | None) -> None:
+        """Give a node what is new in the system's folder. If a step does so, no power loss takes it."""
+        machine, changes = self.servers[name].machine, list_changes(self._copied_files[name], files)
+        machine.write_files(changes, user)
+        self._copied_files[name] = files
+        if changes and self.running_step:
+            machine.sync_disk()
+
+    def create_absent_nodes(self) -> None:
+        """Give each host without a server a machine, like that of the first node, for a step to start."""
+        for host, name in self._names.items():
+            if name not in self.servers:
+                self._create_node(host, next(iter(self._first_programs.values())))
+
+    def list_hidden_files(self, name: str, program: Program) -> list[str]:
+        """Return the paths that a program names, but that an existing node cannot see."""
+        return self._host.list_hidden_files(program, self._first_programs[name])
+
+    def _create_node(self, host: int, program: Program) -> ServerNode:
+        name, machine = self._names[host], self._host.create_machine_for(program, ServerMachine)
+        self._machines.enter_context(closing(machine)).join_network(pack_host(host))
+        parts = name, machine, self.surroundings, self._send, self._find_name
+        self.servers[name] = (
+            TcpNode(self.transport, *parts) if isinstance(self.transport, Transport) else EarlyNode(*parts)
+        )
+        self._first_programs[name], self._copied_files[name] = program, {}
+        self.nodes.clear()  # keep them in the order of their names, whichever started first
+        for other in self.settings.node_names:
+            if other in self.servers:
+                self.nodes[other] = self.servers[other]
+        return self.servers[name]
+
     def wait_for_setup(self, timeout: int) -> None:
-        self.events.advance(timeout, lambda: all(node.is_running for node in self.nodes.values()))
+        nodes = self.servers.values()
+        self.events.advance(timeout, lambda: all(node.is_running or node.is_absent for node in nodes))
 
     def find_shared_file(self, files: Mapping[str, Mapping[str, bytes]]) -> str | None:
         """Return a file of the system's folder that several nodes have written, or None.

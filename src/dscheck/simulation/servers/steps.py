@@ -1,0 +1,63 @@
+"""Runs the steps of a user's system (see `recording/steps.py`) as tasks, while other faults may be active.
+
+To the nemesis, a step is a fault that lasts until its method returns. Like an operator, a run performs one
+step at a time: a step that is due during another is skipped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from dscheck.common.formatting import format_duration
+from dscheck.harness.environment import Fault
+from dscheck.harness.plan import SECOND
+from dscheck.recording.processes import NotReadyError, limit_starts
+from dscheck.recording.steps import call_step, explain_unfinished
+from dscheck.recording.systems.system import System
+from dscheck.simulation.envelopes import SETUP_CLIENT
+from dscheck.simulation.servers.world import ServerWorld
+from dscheck.simulation.trace import Limit, RunEnded
+from dscheck.simulation.workloads import locate_errors
+
+_SKIPPED: Final = "skipped, since another step was running"
+
+
+class StepRunner:
+    """`session_errors` are the exceptions by which the system's client reports a failed request."""
+
+    def __init__(
+        self, world: ServerWorld, system: System, session_errors: tuple[type[BaseException], ...]
+    ) -> None:
+        self._world, self._system, self._session_errors = world, system, session_errors
+
+    def start(self, fault: Fault, on_end: Callable[[], None]) -> None:
+        """Start a step on `fault.nodes`. If it does not finish, the run ends as undecided."""
+        world, settings, events = self._world, self._world.settings, self._world.events
+        if world.running_step:
+            fault.error = _SKIPPED
+            events.schedule(events.now, on_end)
+            return
+        nodes = list(map(settings.node_names.index, fault.nodes))
+
+        def run() -> None:
+            try:
+                with locate_errors(f"step {fault.kind}"), limit_starts(settings.init_timeout / SECOND):
+                    call_step(self._system, fault, nodes, self._session_errors)
+            except NotReadyError as error:
+                raise RunEnded(Limit("steps", explain_unfinished(fault, error.problem))) from None
+            finally:
+                world.running_step = None
+            if fault.error:
+                world.clients.recorder.note(f"{fault.name} failed", fault.error)
+            events.schedule(events.now, on_end)
+
+        world.running_step = fault
+        world.tasks.start(SETUP_CLIENT, run)
+        limit = len(nodes) * (2 * settings.init_timeout + settings.recovery_timeout)
+        events.schedule(events.now + limit, self._give_up, fault, limit)
+
+    def _give_up(self, fault: Fault, limit: int) -> None:
+        if self._world.running_step is fault:
+            problem = f"it was still running after {format_duration(limit / SECOND)}"
+            raise RunEnded(Limit("steps", explain_unfinished(fault, problem)))
