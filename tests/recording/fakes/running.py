@@ -151,6 +151,7 @@ def record(
             max_clock_offset=0,
             is_healed=True,
             finish_healing=lambda _: None,
+            list_absent=list,
             list_failed=list,
             is_healthy=lambda: True,
         )
