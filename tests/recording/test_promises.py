@@ -20,7 +20,7 @@ CORRECT = (sql.Sql, buckets.Bucket, etcd.Etcd)
 
 TRANSACTIONS = "append registers"
 BUCKETS = "conditional-writes if-none-match if-match read-after-write"
-OBJECTS = "cas counter read-your-writes set sorted-set"
+OBJECTS = "cas counter read-write read-your-writes set sorted-set"
 MESSAGES = "queue outbox log"
 ANOMALIES = "lost-update write-skew phantom long-fork"
 
@@ -53,7 +53,7 @@ BROKEN = [
     # replicas
     Broken(sql.LongForks, OBJECTS),
     Broken(sql.StaleReads, TRANSACTIONS, "G-single-session"),
-    Broken(sql.StaleReads, "cas read-your-writes", "read-your-writes"),
+    Broken(sql.StaleReads, "cas read-write read-your-writes", "read-your-writes"),
     Broken(sql.StaleForOtherConnections, "read-your-writes", "read-your-writes"),
     Broken(sql.StaleFollowers, f"{TRANSACTIONS} long-fork", "G-single-realtime"),
     Broken(sql.StaleFollowers, f"{OBJECTS} bank payments"),

@@ -29,7 +29,9 @@ if TYPE_CHECKING:
     from dscheck.recording.systems import resolve_system
     from dscheck.recording.systems.consumer import Consumer
     from dscheck.recording.systems.invalid import mark_invalid
+    from dscheck.recording.systems.library import LibrarySystem
     from dscheck.recording.systems.lines import JsonLinesSystem
+    from dscheck.recording.systems.node import Node
     from dscheck.recording.systems.system import NoEffect, NotLeader, Session, System, open_connection
     from dscheck.recording.workloads import load_workload_class
     from dscheck.recording.workloads.workload import Client, Workload
@@ -39,7 +41,9 @@ __all__ = [
     "CommandFault",
     "Consumer",
     "JsonLinesSystem",
+    "LibrarySystem",
     "NoEffect",
+    "Node",
     "NotLeader",
     "Run",
     "Server",
@@ -70,7 +74,9 @@ __getattr__, __dir__ = export_lazily(
         "systems": ["resolve_system"],
         "systems.consumer": ["Consumer"],
         "systems.invalid": ["mark_invalid"],
+        "systems.library": ["LibrarySystem"],
         "systems.lines": ["JsonLinesSystem"],
+        "systems.node": ["Node"],
         "systems.system": ["NoEffect", "NotLeader", "Session", "System", "open_connection"],
         "workloads": ["load_workload_class"],
         "workloads.workload": ["Client", "Workload"],

@@ -105,7 +105,7 @@ def call_step(
     for node in nodes:
         try:
             with mark_step():
-                getattr(system, fault.kind)(node)
+                getattr(system, fault.kind)(system._get_step_argument(node))
         except DscheckError:
             raise
         except (NoEffect, *expected_errors) as error:

@@ -59,6 +59,12 @@ class Network:
         pairs = zip(self.hosts, ports, strict=True)
         return [f"{host.address}:{host.reached_at(port)}" for host, port in pairs]
 
+    def admit_clients(self) -> None:
+        """Until `close`, let the calling thread reach every host with ordinary sockets.
+
+        That extends to the threads and processes that it starts. Faults between the hosts spare them.
+        """
+
     def shape(self, **faults: Any) -> None:
         """Replace the active network faults, as in `shape(delay=0.1)` or `shape(cut=[(0, 1)])`.
 

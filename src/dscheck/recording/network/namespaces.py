@@ -2,7 +2,8 @@
 
 The hosts have the addresses 10.0.0.1, 10.0.0.2 and so on. Each has a TUN device, a virtual interface whose
 packets a program reads and writes through a file descriptor. The process `switch` holds all these
-descriptors, and so forwards, drops or delays every packet between two hosts.
+descriptors, and so forwards, drops or delays every packet between two hosts. One further host, after
+those of the nodes, is for clients that open their own sockets.
 
 The namespaces are anonymous, so the kernel removes them when dscheck's last process exits. The machine's own
 interfaces and firewall rules are never changed.
@@ -17,6 +18,7 @@ import struct
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Final
 
 from dscheck.common.errors import DscheckError
@@ -27,6 +29,7 @@ from dscheck.recording.processes import call_libc
 
 # Constants from Linux's headers. The SIOC requests get and set an interface's flags, address and netmask.
 _CLONE_NEWNET: Final = 0x40000000
+_OWN_NAMESPACE: Final = "/proc/thread-self/ns/net"
 _TUN: Final = "/dev/net/tun"
 _TUNSETIFF: Final = 0x400454CA
 _TUN_FLAGS: Final = 0x1001
@@ -72,23 +75,38 @@ class NamespaceNetwork(FaultyNetwork):
         if sys.platform != "linux":
             raise DscheckError("network namespaces are only available on Linux")
         try:
-            hosts = [NamespaceHost(number) for number in range(1, size + 1)]
+            *hosts, self._client_host = (NamespaceHost(number) for number in range(1, size + 2))
         except OSError as error:
             raise DscheckError(
                 f"network namespaces with {_TUN} are not permitted ({error}). Run as root, or prefix the "
                 "command with `unshare --user --map-root-user`; Docker needs `--cap-add SYS_ADMIN --cap-add "
                 f"NET_ADMIN --device {_TUN}`"
             ) from error
-        devices = [host.device for host in hosts]
+        devices = [host.device for host in (*hosts, self._client_host)]
         super().__init__(hosts, switch.__file__, devices)  # starts the switch, and passes it the devices
         for device in devices:  # the switch has inherited them
             os.close(device)
+        self._original_namespace: int | None = None
+
+    def admit_clients(self) -> None:
+        if self._original_namespace is None:
+            self._original_namespace = os.open(_OWN_NAMESPACE, os.O_RDONLY)
+            self._client_host.enter()
+
+    def close(self) -> None:
+        if self._original_namespace is not None:
+            # A user namespace may forbid the return. The thread then keeps a loopback interface of its own.
+            with suppress(PermissionError):
+                call_libc("setns", self._original_namespace, _CLONE_NEWNET)
+            os.close(self._original_namespace)
+        self._client_host.close()
+        super().close()
 
 
 def _create_namespace(address: str) -> tuple[int, int]:
     """Move this thread to a new namespace, and return descriptors of the namespace and its TUN device."""
     call_libc("unshare", _CLONE_NEWNET)
-    return os.open("/proc/thread-self/ns/net", os.O_RDONLY), _create_device(address)
+    return os.open(_OWN_NAMESPACE, os.O_RDONLY), _create_device(address)
 
 
 def _create_device(address: str) -> int:

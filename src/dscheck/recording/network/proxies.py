@@ -66,6 +66,9 @@ class ProxyNetwork(FaultyNetwork):
         self._proxy_targets: dict[int, tuple[int, int]] = {}
         """The (target host, target port) of each proxy, by its own port."""
 
+    def admit_clients(self) -> None:
+        self.send({"process": os.getsid(0), "host": relay.CLIENTS})
+
     def get_proxy_port(self, source: int | None, target: int, port: int) -> int:
         """Return the port of the proxy from `source` to a port of `target`, opening it on first use."""
         route = source, target, port

@@ -7,6 +7,7 @@ This script runs as a separate process and imports nothing from dscheck. It read
         null, it is looked up for each connection, as the host of the process that has connected.
     {"process": 17, "host": 0}
         Register the host of a session leader, and so of all processes in its session. There is no reply.
+        The host -1 stands for clients, which count as local to every host.
     {"cut": [[0, 1]], "delay": 0.1}
         Replace the active faults, and reply with the number of times that faults have affected traffic.
         `cut` lists pairs of a source and a target host, and `delay` is in seconds. `loss` and `reset` are
@@ -41,6 +42,7 @@ _MAX_CHUNKS_IN_FLIGHT: Final = 16
 _RETRANSMIT_SECONDS: Final = 0.2
 """Packet loss is simulated as TCP's retransmission delay, which doubles with each further loss."""
 _LOOPBACK: Final = "127.0.0.1"
+CLIENTS: Final = -1
 
 Link = tuple[int, int]
 """A source host and a target host."""
@@ -97,7 +99,7 @@ class Relay:
                 _reset(writer)  # already closed, or from an unknown process that must not bypass the faults
                 return
             self._connections.add(task := asyncio.current_task())
-            await self._forward((origin, target), port, reader, writer)
+            await self._forward((target if origin == CLIENTS else origin, target), port, reader, writer)
             self._connections.discard(task)
 
         server = await asyncio.start_server(accept, _LOOPBACK, 0)

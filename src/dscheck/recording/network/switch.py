@@ -1,8 +1,8 @@
 """A packet switch between hosts that drops, delays or duplicates packets and resets connections on request.
 
 This script runs as a separate process, so that busy clients cannot delay packets, and imports nothing from
-dscheck. Its arguments are the file descriptors of the TUN devices of hosts 0, 1 and so on. Each line of its
-input is a JSON object that replaces the active faults:
+dscheck. Its arguments are the file descriptors of the TUN devices of hosts 0, 1 and so on. The last host is
+that of the clients, which faults spare. Each line of input is a JSON object that replaces the active faults:
 
     cut          pairs of source and target hosts whose packets are all dropped
     loss         the probability that a packet is dropped
@@ -90,6 +90,9 @@ class Switch:
             is_ipv4 = packet[0] >> 4 == 4
             target = packet[_TARGET_HOST_OFFSET] - 1 if is_ipv4 else -1
             if target not in self._devices:
+                continue
+            if len(self._devices) - 1 in (source, target):
+                self._deliver(target, packet)
                 continue
             if (source, target) in self._cut or (self._loss_rate and random() < self._loss_rate):
                 self._affected += 1

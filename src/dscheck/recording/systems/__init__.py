@@ -1,12 +1,14 @@
 """The systems that can be recorded, and their lookup by name or URL.
 
-`system` has the base classes `System` and `Session`; `lines` and `consumer` extend them for common cases. The
-built-in systems are in `databases/`, `key_value/`, `brokers/` and `s3/`. The other modules serve them:
+`system` has the base classes `System` and `Session`; `library`, `lines` and `consumer` extend them for common
+cases. The built-in systems are in `databases/`, `key_value/`, `brokers/` and `s3/`. The other modules:
 
-    programs, server_settings  start a private server, which belongs to the run
-    urls, connecting           reach a user's server, which is given by a URL
-    interfaces                 the methods of a session that each workload needs
-    findings, invalid          errors that end a run: the system's fault, and the request's
+    programs, server_settings     start a private server, which belongs to the run
+    urls, connecting              reach a user's server, which is given by a URL
+    command_system, node          start the nodes of a user's class
+    library_session, call_thread  call a user's client library
+    interfaces                    the methods of a session that each workload needs
+    findings, invalid             errors that end a run: the system's fault, and the request's
 """
 
 from __future__ import annotations

@@ -25,13 +25,17 @@ class Interface(NamedTuple):
 
 
 INTERFACES: Final = {
-    "registers": Interface(("cas", "read-your-writes", "counter", "unique-ids"), ("read", "write", "cas")),
+    "registers": Interface(
+        ("cas", "read-write", "read-your-writes", "counter", "unique-ids"), ("read", "write", "cas")
+    ),
     "set": Interface(("set",), ("add", "elements")),
     "queue": Interface(("queue",), ("enqueue", "dequeue")),
     "log": Interface(("log",), ("send", "poll")),
     "leases": Interface(("lease",), ("lend", "give_back")),
     "SQL": Interface(("append",), ()),  # its workload sends SQL statements, and needs no method of its own
 }
+_WITHOUT_CAS: Final = ("read-write", "read-your-writes")
+"""The workloads of registers that only read and write."""
 
 
 class MissingMethodError(DscheckError, NotImplementedError):
@@ -55,7 +59,8 @@ def find_interface(method: str) -> Interface | None:
     return next((interface for interface in INTERFACES.values() if method in interface.methods), None)
 
 
-def describe_workloads(interface: Interface) -> str:
-    """Return a phrase such as "the workload queue"."""
-    noun = "workload" if len(interface.workloads) == 1 else "workloads"
-    return f"the {noun} {', '.join(interface.workloads)}"
+def describe_workloads(interface: Interface, method: str = "") -> str:
+    """Return a phrase such as "the workload queue", for those of the interface that call `method`."""
+    names = [name for name in interface.workloads if method != "cas" or name not in _WITHOUT_CAS]
+    noun = "workload" if len(names) == 1 else "workloads"
+    return f"the {noun} {', '.join(names)}"

@@ -20,12 +20,12 @@ from contextlib import closing
 from functools import partial
 from typing import Any, ClassVar, Final
 
-from dscheck.recording.processes import Server, find_free_port, wait_until
-from dscheck.recording.steps import list_absent_nodes
+from dscheck.recording.processes import wait_until
+from dscheck.recording.systems.command_system import CommandSystem
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.interfaces import describe_workloads, find_interface
 from dscheck.recording.systems.invalid import mark_invalid, raise_if_invalid
-from dscheck.recording.systems.system import NoEffect, NotLeader, SocketSession, System, open_connection
+from dscheck.recording.systems.system import NoEffect, NotLeader, SocketSession, open_connection
 
 _NOT_LEADER: Final = re.compile("leader|primary|master|follower|redirect", re.IGNORECASE)
 """A word in a `no` reply that makes the client try another node."""
@@ -38,7 +38,7 @@ _ELECTIONS_AT_START: Final = 3
 """A system that has no single leader after this many times `election_seconds` is taken to have none."""
 
 
-class JsonLinesSystem(System):
+class JsonLinesSystem(CommandSystem):
     """A system whose nodes answer requests in lines of JSON. A subclass defines only `name` and `command`.
 
     A client sends one line over TCP, and the node replies with one:
@@ -47,7 +47,8 @@ class JsonLinesSystem(System):
         ["read", 3]         {"no": "not the leader"}      a definite failure
         ["leads"]           {"ok": true}                  whether this node is the leader
 
-    Any other reply, or none, leaves the outcome unknown. The guide "Test your own server" lists all requests.
+    Any other reply, or none, leaves the outcome unknown. The guide "Test a server that speaks JSON lines"
+    lists all requests.
     """
 
     levels: ClassVar = {"own": "read"}
@@ -69,14 +70,13 @@ class JsonLinesSystem(System):
 
     def start(self) -> None:
         hosts = self.network.hosts
-        self.ports = [find_free_port() for _ in hosts]
+        self.ports = self._allocate_ports()
         self.clients = [f"{host.address}:{port}" for host, port in zip(hosts, self.ports, strict=True)]
-        peer_ports = [find_free_port() for _ in hosts]
+        peer_ports = self._allocate_ports()
         self.listens = [f"{host.address}:{port}" for host, port in zip(hosts, peer_ports, strict=True)]
         self.peers = self.network.reached_at(peer_ports)
-        for node, host in enumerate(hosts):
-            command = [str(part) for part in self.command(node)]
-            self.servers.append(Server(command, self.folder / f"node-{node + 1}.log", host=host))
+        for node in range(len(hosts)):
+            self._add_server(self.command(node))
         self.launch()
 
     def launch(self) -> None:
@@ -96,9 +96,6 @@ class JsonLinesSystem(System):
     def session(self, client: int = 0) -> JsonLinesSession:
         return JsonLinesSession(self, client % len(self.clients))
 
-    def version(self) -> str:
-        return self.name
-
     def _query_leadership(self, node: int) -> bool | None:
         """Return whether a node is the leader, or None if it does not respond."""
         with closing(self.session(node)) as session:
@@ -109,17 +106,8 @@ class JsonLinesSystem(System):
                 raise_if_invalid(error)
         return None
 
-    def _poll_leadership(self) -> list[bool | None]:
-        absent = list_absent_nodes(self)
-        return [node not in absent and self._query_leadership(node) for node in range(len(self.clients))]
-
     def answers(self, node: int = 0) -> bool:
         return self._query_leadership(node) is not None
-
-    def leader(self) -> int | None:
-        """Return the leader; None unless all started nodes respond, and exactly one claims to lead."""
-        replies = self._poll_leadership()
-        return replies.index(True) if None not in replies and replies.count(True) == 1 else None
 
 
 class JsonLinesSession(SocketSession, Consumer):
@@ -157,8 +145,9 @@ class JsonLinesSession(SocketSession, Consumer):
         # the requests whose names differ from those of the session's methods
         methods = {**dict.fromkeys(self._system.levels.values(), "read"), "done": "dequeue"}
         interface = find_interface(methods.get(function, function))
-        purpose = f" for {describe_workloads(interface)}" if interface else ""
-        return f"the nodes of {type(self._system).__name__} must implement it{purpose}"
+        purpose = f" for {describe_workloads(interface, function)}" if interface else ""
+        advice = "; or use `--workload read-write`" if function == "cas" else ""
+        return f"the nodes of {type(self._system).__name__} must implement it{purpose}{advice}"
 
     def _find_node(self, name: object) -> int | None:
         """Return the node that a redirect names, by its index or by one of its addresses."""

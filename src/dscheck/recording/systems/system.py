@@ -356,6 +356,10 @@ class System(ABC, metaclass=aliases.Overridable):
         """Return the node that all others follow, or None while any node is down or disagrees."""
         return 0 if self.has_leader and self.answers() else None
 
+    def _get_step_argument(self, index: int) -> int:
+        """Return a node as the user's steps get it."""
+        return index
+
     def promote(self, node: int) -> None:
         """Make a replica the leader, as an operator would."""
         raise MissingMethodError(
@@ -505,6 +509,9 @@ class Session(ABC):
         Returns None if the queue is empty. Raises NoEffect if other clients hold all remaining jobs.
         """
         raise _missing_method_error(self, "dequeue")
+
+    def _begin_drain(self) -> None:  # noqa: B027
+        """Note that the further calls of `dequeue` are final reads."""
 
     def send(self, value: int) -> int:
         """Append a record to the log, and return its offset."""

@@ -23,6 +23,7 @@ WORKLOADS: Final = {
     "set": "objects.Elements",
     "sorted-set": "objects.SortedSet",
     "cas": "objects.CompareAndSet",
+    "read-write": "objects.ReadWrite",
     "read-your-writes": "objects.ReadYourWrites",
     "conditional-writes": "buckets.ConditionalWrites",
     "if-none-match": "buckets.IfNoneMatch",

@@ -45,6 +45,7 @@ class Queue(Workload):
 
     def finish(self, client: Client) -> None:
         """Drain the queue, so that any job still missing is known to be lost."""
+        client.session._begin_drain()
         while self._dequeue(client) is not None:
             pass
 

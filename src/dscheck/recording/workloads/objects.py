@@ -66,6 +66,24 @@ def _has_value(client: Client, key: int, value: int) -> bool:
     return False
 
 
+class ReadWrite(RegisterCalls):
+    """Reads and writes, for a store without compare-and-set.
+
+    Half of the steps only read, so a node that refuses writes is read as often as any other.
+    """
+
+    needs = "registers"
+    header: ClassVar = {"datatype": "register"}
+
+    def act(self, client: Client) -> None:
+        key = self.key(client, uses=25)
+        if client.random.random() < 0.5:
+            value = client.next()
+            with client.call("write", value, key=key):
+                client.session.write(key, value)
+        _read_register(client, key)
+
+
 class ReadYourWrites(RegisterCalls):
     """A client reads a key, writes it, reconnects as if behind a load balancer, and reads it again.
 

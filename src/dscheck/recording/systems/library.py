@@ -1,0 +1,286 @@
+"""The base class for a user's system that consists of a command line and a few calls of a client library."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, suppress
+from functools import partial
+from typing import Any, ClassVar, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.runtime import sleep
+from dscheck.recording.systems.command_system import CommandSystem
+from dscheck.recording.systems.interfaces import INTERFACES
+from dscheck.recording.systems.invalid import raise_if_invalid
+from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
+from dscheck.recording.systems.node import CLIENT_PORT, Node, create_node
+from dscheck.recording.systems.system import NoEffect, NotLeader, open_connection
+
+_RETRY_SECONDS: Final = 0.1
+"""The pause after a failed attempt during the start."""
+_SPARE_KEY: Final = 999_998
+"""This register and the next are used to check the class. No workload reaches them."""
+
+_Attempt = Callable[[LibrarySession], str | None]
+"""A request during the start. It returns what is still wrong, or None if it has succeeded."""
+
+
+class LibrarySystem(CommandSystem):
+    """A system that is started by a command, and used through its usual client library.
+
+        class Redis(LibrarySystem):
+            errors = (redis.RedisError,)
+
+            def command(self, node):
+                return f"redis-server --bind {node.host} --port {node.port} --dir {node.folder}"
+
+            def connect(self, node):
+                return redis.Redis(node.host, node.port, socket_timeout=1, retry=None)
+
+            def read(self, client, key):
+                return client.get(key)
+
+            def write(self, client, key, value):
+                client.set(key, value)
+
+    The methods that a subclass defines decide its workloads. Each gets a client, and may be `async`:
+
+        registers  read(client, key), write(client, key, value); optionally cas(client, key, old, new)
+        set        add(client, element), elements(client)
+        queue      enqueue(client, job), receive(client), acknowledge(client, delivery)
+        log        send(client, value), poll(client, after)
+        leases     lend(client, key, name, seconds), give_back(client, key, name)
+
+    Three more are optional. The first two are repeated until they raise none of `errors`, and do not return
+    False:
+
+        join(client, node)  makes the nodes start in order, and runs after the start of each
+        setup(client)       runs after all nodes have started, with a client of the first
+        is_leader(client)   returns whether the client's node is the single leader
+    """
+
+    errors: ClassVar[tuple[type[Exception], ...]] = ()
+    """The library's exceptions that leave the outcome of a call unknown. `OSError` always does."""
+    timeout_seconds: ClassVar[float] = 5.0
+    """A call that has not returned after this time has an unknown outcome, and its client is replaced."""
+    redelivery_seconds: ClassVar[float] = 5.0
+    """The time within which a queue delivers a job again if its client has disconnected."""
+    levels: ClassVar = {"default": ""}
+    initial_size: ClassVar[int | None] = None
+    """The number of nodes that start at first, if a `step` starts the others; by default all."""
+    _simulated_driver = ""  # it never matches `driver`, so a simulation uses the client program
+    nodes: Sequence[Node]
+    """All nodes, with the addresses at which the others reach them."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        """Derive the attributes that the user has not set from the class's name and methods."""
+        super().__init_subclass__(**options)
+        offers = tuple(
+            name
+            for name, interface in INTERFACES.items()
+            if any(hasattr(cls, method) for method in interface.methods)
+        )
+        cls._derive("name", cls.__name__.lower())
+        cls._derive("offers", offers)
+        if "registers" in cls.offers:
+            cls._derive("default_workload", "cas" if hasattr(cls, "cas") else "read-write")
+        if cls.offers == ("queue",):  # most brokers may deliver a job again, even after its acknowledgement
+            cls._derive("consistency_names", {"default": "at-least-once"})
+
+    @classmethod
+    def _derive(cls, name: str, value: object) -> None:
+        """Set a class attribute, unless the class or one of the user's base classes has set it."""
+        for base in cls.__mro__:
+            is_written = name in vars(base) and name not in vars(base).get("_derived", ())
+            if is_written and base not in LibrarySystem.__mro__:
+                return
+        setattr(cls, name, value)
+        cls._derived = {*vars(cls).get("_derived", ()), name}  # type: ignore[attr-defined]
+
+    @abstractmethod
+    def command(self, node: Node) -> str | Sequence[object]:
+        """Return the command that runs a node in the foreground: its words, or a text to be split."""
+
+    def environment(self, node: Node) -> Mapping[str, object]:
+        """Return further environment variables for a node's command."""
+        return {}
+
+    @abstractmethod
+    def connect(self, node: Node) -> Any:
+        """Return a new client of the library for this node. It must not repeat requests by itself."""
+
+    def disconnect(self, client: Any) -> Any:
+        """Close a client. The default calls its `close`, if it has one. Errors are ignored."""
+        return client.close() if hasattr(client, "close") else None
+
+    def start(self) -> None:
+        if not self.offers:
+            raise DscheckError(f"{type(self).__name__} has no calls: define `read` and `write`, for example")
+        self._ports: dict[str, list[int]] = {}
+        """For each purpose, the port at which each node listens."""
+        self._consumers: dict[LibrarySession, None] = {}
+        """The open sessions that have used the queue, as an ordered set."""
+        if not hasattr(self, "is_leader") and type(self).leader is LibrarySystem.leader:
+            self.has_leader = False
+        self.network.admit_clients()
+        listening, self._reached = self._create_nodes(is_reached=False), self._create_nodes(is_reached=True)
+        self.nodes = self._reached if self.advertises else listening
+        members = self.nodes[: self.initial_size]
+        self._start_nodes(listening, len(members))
+        self._wait_for_ports(members)
+        if hasattr(self, "setup"):
+            self._repeat([0], "`setup` to succeed", partial(_run_hook, "setup"))
+        for node in members:
+            self._repeat([node], f"node {node + 1} to respond", self._probe)
+        if self.has_leader:
+            self.servers[0].wait_until(lambda: self.leader() is not None, "the nodes to agree on one leader")
+        if "registers" in self.offers:
+            self._check_registers(members)
+
+    def _create_nodes(self, *, is_reached: bool) -> list[Node]:
+        """Return the nodes with their own ports, or with those of the proxies in front of them, if any."""
+
+        def find_port(node: int, purpose: str) -> int:
+            if purpose not in self._ports:
+                self._ports[purpose] = self._allocate_ports()
+            port = self._ports[purpose][node]
+            return self.network.hosts[node].reached_at(port) if is_reached else port
+
+        return [
+            create_node(node, host.address, self.folder / f"n{node}", partial(find_port, node))
+            for node, host in enumerate(self.network.hosts)
+        ]
+
+    def _start_nodes(self, nodes: Sequence[Node], count: int) -> None:
+        """Create the servers of all nodes, and start the first `count`."""
+        for node in nodes:
+            node.folder.mkdir()
+        for node in nodes:
+            self._add_server(self.command(node), self.environment(node))
+            self._has_client_port = CLIENT_PORT in self._ports
+            if node >= count:
+                continue
+            try:
+                self.servers[node].start()
+            except OSError as error:
+                raise DscheckError(f"cannot run the command of {self.name}: {error}") from error
+            if hasattr(self, "join"):
+                self._wait_for_ports([node])
+                attempt = partial(_run_hook, "join", arguments=[self.nodes[node]])
+                self._repeat([node], f"`join` to succeed for node {node + 1}", attempt)
+
+    def _wait_for_ports(self, nodes: Sequence[Node]) -> None:
+        """Wait until the nodes listen, which is cheaper to poll than a library's client."""
+        for node in nodes:
+            goal = f"node {node + 1} to listen at `node.address`"
+            self.servers[node].wait_until(partial(self._is_listening, node), goal)
+
+    def _is_listening(self, node: int) -> bool:
+        if not self._has_client_port:  # the command has a port of its own choice
+            return True
+        host = self.network.hosts[node]
+        with suppress(NoEffect):
+            open_connection(host, host.address, self._ports[CLIENT_PORT][node]).close()
+            return True
+        return False
+
+    def _try(self, node: int, attempt: _Attempt) -> str | None:
+        """Make an attempt with a new client, and return what went wrong, if anything."""
+        with closing(self.session(node)) as session:
+            try:
+                return attempt(session)
+            except (NoEffect, UnknownOutcomeError) as error:
+                raise_if_invalid(error)
+                return " ".join(str(error).split()) or type(error).__name__
+
+    def _repeat(self, nodes: Sequence[int], goal: str, attempt: _Attempt) -> None:
+        """Repeat an attempt until it succeeds at one of these nodes. Raises DscheckError on timeout."""
+        problems: dict[int, str] = {}
+
+        def succeeds() -> bool:
+            for node in nodes:
+                if (problem := self._try(node, attempt)) is None:
+                    return True
+                problems[node] = problem
+            sleep(_RETRY_SECONDS)
+            return False
+
+        try:
+            self.servers[nodes[0]].wait_until(succeeds, goal)
+        except DscheckError as error:
+            for problem in dict.fromkeys(problems.values()):
+                error.args = (f"{error.args[0]}\nthe last attempt: {problem:.500}", *error.args[1:])
+            raise
+
+    def _probe(self, session: LibrarySession) -> None:
+        """Make a request that changes nothing. A queue has none, so its client only connects."""
+        with suppress(NotLeader):
+            if "registers" in self.offers:
+                session.read(_SPARE_KEY)
+            elif "set" in self.offers:
+                session.elements()
+            elif "log" in self.offers:
+                session.poll(0)
+            else:
+                session.open()
+
+    def _check_registers(self, members: Sequence[Node]) -> None:
+        """Use spare registers without faults or concurrency, so that a wrong class causes no false anomaly.
+
+        For example, its `write` may ignore an error, its `cas` may compare bytes with a number, or its nodes
+        may not have formed a cluster. This also waits until writes work, and the replicas are attached.
+        """
+        first, second = _SPARE_KEY, _SPARE_KEY + 1
+
+        def is_absent(session: LibrarySession) -> None:
+            if (value := session.read(first)) is not None:
+                raise DscheckError(
+                    f"`read` returned {value} for a key that was never written: return None for an absent "
+                    "key, and keep all data in `node.folder`"
+                )
+
+        def is_visible(session: LibrarySession) -> str | None:
+            with suppress(NotLeader):
+                if (value := session.read(first)) != 1:
+                    return (
+                        f"`read` returned {value} after a write of 1. Do the nodes form one cluster, and "
+                        "does `write` raise an exception if it fails?"
+                    )
+            return None
+
+        def swaps(key: int, old: int | None, session: LibrarySession) -> str | None:
+            # An earlier attempt with an unknown outcome may have succeeded.
+            if session.read(key) == 2 or session.cas(key, old, 2):
+                return None
+            return f"`cas` returned False although the value was {old}. Does it compare a number with bytes?"
+
+        self._repeat(members, "a read to succeed", is_absent)
+        self._repeat(members, "a write to succeed", lambda session: session.write(first, 1))
+        for node in members:
+            self._repeat([node], f"node {node + 1} to show a write", is_visible)
+        if hasattr(self, "cas"):
+            self._repeat(members, "a `cas` to succeed", partial(swaps, first, 1))
+            self._repeat(members, "a `cas` of an absent key to succeed", partial(swaps, second, None))
+
+    def _get_step_argument(self, index: int) -> Node:
+        return self.nodes[index]
+
+    def session(self, client: int = 0) -> LibrarySession:
+        return LibrarySession(self, self._reached[client % len(self._reached)])
+
+    def answers(self, node: int = 0) -> bool:
+        # A library may turn to another node, so its success does not show that this one is up.
+        return self._is_listening(node) and self._try(node, self._probe) is None
+
+    def leader(self) -> int | None:
+        return super().leader() if hasattr(self, "is_leader") else None
+
+    def _query_leadership(self, node: int) -> bool | None:
+        replies: list[bool] = []
+        self._try(node, lambda session: replies.append(bool(session.run("is_leader"))))
+        return replies[0] if replies else None
+
+
+def _run_hook(name: str, session: LibrarySession, arguments: Sequence[object] = ()) -> str | None:
+    return f"`{name}` returned False" if session.run_hook(name, *arguments) is False else None

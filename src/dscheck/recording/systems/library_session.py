@@ -1,0 +1,238 @@
+"""The session of a `LibrarySystem`: it calls the user's methods with a client, and classifies the outcome.
+
+the user's method                              the call
+returns                                        succeeded; bytes and text are converted to numbers
+raises `NoEffect`, or `connect` fails          failed
+raises one of `errors`, or does not return     has an unknown outcome, and the client is replaced
+raises or returns anything else                ends the run with an error, which says what to change
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from numbers import Number
+from typing import TYPE_CHECKING, Any, Final
+
+from dscheck.common.errors import DscheckError
+from dscheck.recording.clients import format_error
+from dscheck.recording.processes import get_start_timeout, wait_until
+from dscheck.recording.systems.call_thread import CallThread
+from dscheck.recording.systems.consumer import Consumer
+from dscheck.recording.systems.interfaces import MissingMethodError, describe_workloads, find_interface
+from dscheck.recording.systems.system import NoEffect
+
+if TYPE_CHECKING:
+    from dscheck.recording.systems.library import LibrarySystem
+    from dscheck.recording.systems.node import Node
+
+_DRAIN_POLL_SECONDS: Final = 0.2
+
+
+class UnknownOutcomeError(Exception):
+    """A call that may or may not have taken effect. Its cause is the library's exception."""
+
+
+class LibrarySession(Consumer):
+    """One client of the library, which is opened on demand. `run("read", 3)` calls `read(client, 3)`."""
+
+    def __init__(self, system: LibrarySystem, node: Node) -> None:
+        self._system, self._node = system, node
+        listed = system.errors if isinstance(system.errors, Iterable) else [system.errors]
+        self._library_errors = (OSError, *listed)
+        self._thread: CallThread | None = None
+        self._clients: list[Any] = []
+        """The client of `_thread`, once `connect` has returned."""
+        self._is_draining = False
+
+    @property
+    def errors(self) -> tuple[type[BaseException], ...]:
+        # A user's step or workload may call the library itself. `Exception` would hide dscheck's own errors.
+        specific = (error for error in self._library_errors if not issubclass(DscheckError, error))
+        return (UnknownOutcomeError, *specific)
+
+    @property
+    def is_open(self) -> bool:
+        return self._thread is not None
+
+    def run(self, statement: str, *values: Any) -> Any:
+        """Call the system's method of that name with the client and these values."""
+        return self._run_method(statement, values, self._system.timeout_seconds)
+
+    def run_hook(self, name: str, *values: Any) -> Any:
+        """Like `run`, for a method that may take as long as the start of a server."""
+        return self._run_method(name, values, get_start_timeout())
+
+    def _run_method(self, name: str, values: Sequence[Any], seconds: float) -> Any:
+        if (method := getattr(self._system, name, None)) is None:
+            raise self._describe_missing(name)
+        thread, clients = self._thread or self.open(), self._clients
+
+        def call() -> Any:
+            result = method(clients[0], *values)
+            # A generator would send its requests later, and raise the library's errors elsewhere.
+            return list(result) if isinstance(result, Iterator) else result
+
+        return self._call(thread, name, call, seconds)
+
+    def open(self) -> CallThread:
+        """Create the client. Raises NoEffect if that fails."""
+        thread, clients = self._thread, self._clients = CallThread(), []
+        connect = partial(self._system.connect, self._node)
+        try:
+            clients.append(self._call(thread, "connect", connect, self._system.timeout_seconds))
+        except BaseException as error:
+            self.close()
+            if isinstance(error, UnknownOutcomeError):
+                raise NoEffect(f"cannot connect: {error}") from error
+            raise
+        return thread
+
+    def _call(self, thread: CallThread, name: str, function: Callable[[], Any], seconds: float) -> Any:
+        try:
+            return thread.call(function, seconds)
+        except (NoEffect, DscheckError):
+            raise
+        except self._library_errors as error:
+            raise UnknownOutcomeError(f"{type(error).__name__}: {error}") from error
+        except Exception as error:
+            raise self._describe_unlisted(name, error) from error
+
+    def close(self) -> None:
+        thread, clients, self._thread = self._thread, self._clients, None
+        self._system._consumers.pop(self, None)
+        if thread is None:
+            return
+        # A broken client may fail to close in any way. A blocked one is closed once its call has returned.
+        seconds = 0 if thread.is_blocked else self._system.timeout_seconds
+        with suppress(Exception):
+            if clients:
+                thread.call(partial(self._system.disconnect, clients[0]), seconds)
+        thread.close()
+
+    def _describe_missing(self, name: str) -> MissingMethodError:
+        interface = find_interface("dequeue" if name in ("receive", "acknowledge") else name)
+        purpose = f" for {describe_workloads(interface, name)}" if interface else ""
+        return MissingMethodError(
+            f"{type(self._system).__name__} does not define `{name}`{purpose}: "
+            "define it, or choose another workload"
+        )
+
+    def _describe_unlisted(self, name: str, error: Exception) -> DscheckError:
+        """Return the error for an exception that is not in `errors`. It suggests the library's base class."""
+        package = type(error).__module__.partition(".")[0]
+        bases = [base for base in type(error).__mro__ if base.__module__.partition(".")[0] == package]
+        family = [base for base in bases if issubclass(base, Exception)][-1]
+        suggestion = (
+            type(error).__name__ if package == "builtins" else f"{family.__module__}.{family.__name__}"
+        )
+        absent = " If it means that the key is absent, catch it and return None." if name == "read" else ""
+        return DscheckError(
+            f"`{name}` raised an exception that is not in `errors`: {format_error(error)}\n"
+            f"If a failed request can cause it, add {suggestion} to `errors`.{absent}"
+        )
+
+    def _update(self, name: str, *values: int) -> None:
+        """Call a method without a result. Some libraries report a failure by returning False."""
+        if self.run(name, *values) is False:
+            raise UnknownOutcomeError(f"`{name}` returned False")
+
+    def read(self, key: int) -> int | None:
+        value = self.run("read", key)
+        return None if value is None else _to_number(value, "read", "the value, or None if the key is absent")
+
+    def write(self, key: int, value: int) -> None:
+        self._update("write", key, value)
+
+    def cas(self, key: int, old: int | None, new: int) -> bool:
+        return _to_bool(self.run("cas", key, old, new), "cas")
+
+    def increment(self, key: int) -> int:
+        if not hasattr(self._system, "increment"):
+            return super().increment(key)
+        return _to_number(self.run("increment", key), "increment", "the new value")
+
+    def lend(self, key: int, name: int, seconds: float) -> bool:
+        return _to_bool(self.run("lend", key, name, seconds), "lend")
+
+    def give_back(self, key: int, name: int) -> None:
+        self.run("give_back", key, name)
+
+    def add(self, element: int) -> None:
+        self._update("add", element)
+
+    def elements(self) -> list[int]:
+        expected = "a list of the elements"
+        elements = _to_list(self.run("elements"), "elements", expected)
+        # The order of a set of bytes differs between processes.
+        return sorted(_to_number(element, "elements", expected) for element in elements)
+
+    def enqueue(self, job: int) -> None:
+        self._system._consumers[self] = None  # the client may fetch jobs in the background
+        self._update("enqueue", job)
+
+    def receive(self) -> tuple[int, Any] | None:
+        """Take a job. A broker also has none while jobs await redelivery, so only a drain reports None."""
+        self._system._consumers[self] = None
+        deliveries: list[Any] = []
+
+        def poll() -> bool:
+            deliveries.append(self.run("receive"))
+            return deliveries[-1] is not None
+
+        if self._is_draining:
+            if not wait_until(poll, self._system.redelivery_seconds, _DRAIN_POLL_SECONDS):
+                return None
+        elif not poll():
+            raise NoEffect("no job is ready")
+        expected = "the job and the argument for `acknowledge`, or None"
+        job, handle = _to_list(deliveries[-1], "receive", expected, length=2)
+        return _to_number(job, "receive", expected), [handle]  # in a list, since the handle may be None
+
+    def acknowledge(self, delivery: Any) -> None:
+        self._update("acknowledge", *delivery)
+
+    def _begin_drain(self) -> None:
+        self._is_draining = True
+        for session in list(self._system._consumers):
+            if not session._is_draining:
+                session.close()  # which releases the jobs that its client has fetched
+
+    def send(self, value: int) -> int:
+        return _to_number(self.run("send", value), "send", "the record's offset")
+
+    def poll(self, after: int) -> list[tuple[int, int]]:
+        expected = "a list of (offset, value)"
+        records = _to_list(self.run("poll", after), "poll", expected)
+        pairs = (_to_list(record, "poll", expected, length=2) for record in records)
+        convert = partial(_to_number, method="poll", expected=expected)
+        return [(convert(offset), convert(value)) for offset, value in pairs]
+
+
+def _reject(value: object, method: str, expected: str) -> DscheckError:
+    return DscheckError(f"`{method}` returned {value!r:.200}, but must return {expected}")
+
+
+def _to_number(value: Any, method: str, expected: str) -> int:
+    """Convert 17, 17.0, "17" or b"17" to 17. Raises DscheckError for anything but a whole number."""
+    with suppress(ValueError, TypeError, OverflowError):
+        if isinstance(value, str | bytes | bytearray | memoryview):
+            return int(value if isinstance(value, str) else bytes(value))
+        if isinstance(value, Number) and not isinstance(value, bool) and int(value) == value:  # type: ignore[call-overload]
+            return int(value)  # type: ignore[call-overload,no-any-return]
+    raise _reject(value, method, f"{expected}; numbers may be text or bytes")
+
+
+def _to_bool(value: object, method: str) -> bool:
+    if isinstance(value, int) and value in (0, 1):
+        return bool(value)
+    raise _reject(value, method, "True if it succeeded, and False if it changed nothing")
+
+
+def _to_list(value: object, method: str, expected: str, length: int | None = None) -> list[Any]:
+    if isinstance(value, Iterable) and not isinstance(value, str | bytes | bytearray | Mapping):
+        items = list(value)
+        if length in (None, len(items)):
+            return items
+    raise _reject(value, method, expected)
