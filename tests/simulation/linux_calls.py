@@ -3,6 +3,7 @@ supervisor as on Linux. The arguments name those to run."""
 
 import ctypes
 import errno
+import mmap
 import os
 import select
 import signal
@@ -126,6 +127,47 @@ def see_connections_without_blocking():
             seen += [attempt(getattr(client, name), *arguments), attempt(client.recv, 1)]
             seen.append(client.connect_ex(("127.0.0.1", port)))
     return seen
+
+
+def see_events_of_a_refusal():
+    client, seen = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK), []
+    client.connect_ex(("127.0.0.1", 7005))
+
+    def see_events(events):
+        for poller in (select.poll(), select.epoll()):
+            poller.register(client, events)
+            seen.append(poller.poll()[0][1])
+
+    see_events(select.POLLOUT)
+    see_events(select.POLLIN | select.POLLOUT)
+    seen.append(client.getsockopt(SOL_SOCKET, socket.SO_ERROR))
+    see_events(select.POLLOUT)
+    return seen
+
+
+def see_writes_that_are_not_read():
+    seen = []
+    for size, count, send_buffer in ((400_000, 1, None), (1000, 80, None), (40_000, 1, 4096)):
+        near, far = connect()
+        if send_buffer:
+            near.setsockopt(SOL_SOCKET, socket.SO_SNDBUF, send_buffer)
+        near.settimeout(10 if count > 1 else None)  # Python then polls before each write
+        for _ in range(count):
+            near.sendall(bytes(size))
+        seen.append(len(far.recv(size * count, socket.MSG_WAITALL)))
+    return seen
+
+
+def see_futexes():
+    futex, wait, wake = 202, 0, 1
+    page = mmap.mmap(-1, 4096)
+    word = ctypes.byref(ctypes.c_int.from_buffer(page))
+    if not (child := os.fork()):
+        os._exit(call("syscall", futex, word, wait, 0, (ctypes.c_long * 2)(10, 0)) != 0)
+    while not (ended := os.waitpid(child, os.WNOHANG))[0]:
+        call("syscall", futex, word, wake, 1)  # the word stays as it is
+        time.sleep(0.01)
+    return ended[1], call("syscall", futex, word, wait, 0, (ctypes.c_long * 2)(0, 2 * 10**9))
 
 
 def see_whole_transfers():

@@ -34,7 +34,9 @@ def test_calls_have_the_results_that_they_have_on_linux() -> None:
     expected = run_on_linux(program).splitlines()
     assert expected[-1].startswith(names[-1]), expected
     assert run_supervised(program, caveats=caveats).splitlines() == expected
-    assert caveats == Caveats(withheld=caveats.withheld & {"rseq"})  # glibc probes for that
+    # glibc probes for the first, and the second depends on the host.
+    harmless = {"rseq", "TCP buffers above net.core.wmem_max within a node"}
+    assert caveats == Caveats(withheld=caveats.withheld & harmless)
 
 
 @pytest.mark.slow
@@ -68,6 +70,7 @@ from _socket import *
 socket().setsockopt(SOL_SOCKET, SO_RCVLOWAT, 2)
 try: socket(AF_INET, SOCK_STREAM, IPPROTO_SCTP)
 except OSError: pass
+open("/proc/self/mounts")
 listener = socket(); listener.bind(("127.0.0.1", 7)); listener.listen(0)
 for client in [socket(), socket()]: client.setblocking(False); client.connect_ex(("127.0.0.1", 7))
 """
@@ -75,7 +78,7 @@ for client in [socket(), socket()]: client.setblocking(False); client.connect_ex
     assert run_supervised(run_python("-c", code), caveats=caveats) == ""
     full_queue = "a pending connection to a full accept queue of the same node"
     assert caveats.denials == {"the effect of SO_RCVLOWAT", full_queue}
-    assert "SCTP" in caveats.withheld
+    assert {"SCTP", "epoll on /proc"} <= caveats.withheld
 
 
 @pytest.mark.slow

@@ -146,9 +146,11 @@ impl Clock {
         self.page.now.fetch_max(time, Relaxed);
     }
 
-    pub fn set_wall_offset(&mut self, offset: Time) {
-        self.wall_offset = offset;
+    /// Returns how far the wall clock jumps ahead.
+    pub fn set_wall_offset(&mut self, offset: Time) -> Time {
+        let previous = std::mem::replace(&mut self.wall_offset, offset);
         self.share_origins();
+        offset - previous
     }
 
     pub fn add_idle_time(&mut self, duration: Time) {

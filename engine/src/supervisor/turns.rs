@@ -11,7 +11,8 @@
 //!          the percentages of writes (1) and syncs (1) that fail,
 //!          now (8), until (8), clock_offset (8), input
 //! reply    TAG, time (8), wake time (8), exit status (8), has changed a file (1), has renamed one (1),
-//!          has data at risk (1), has caveats (1), the size (2) and the text of a disk error,
+//!          has data at risk (1), a byte whose bit 0 is "has caveats" and bit 1 "awaits the wall clock",
+//!          the size (2) and the text of a disk error,
 //!          and for each write: is to the log (1), time (8), size (8), data
 //! ```
 //!
@@ -95,7 +96,7 @@ impl Supervisor {
     /// Passes the input to the program, and runs it. Returns the time at which it has work again.
     fn run_turn(&mut self, request: &Request) -> io::Result<Option<Time>> {
         self.pass_time(request.now);
-        self.clock.set_wall_offset(request.clock_offset);
+        self.set_wall_offset(request.clock_offset);
         // A real server has a simulated network, and its input is TCP and UDP segments. The segments that the
         // network sends in response become output of this turn. Any other program gets the input on stdin.
         if let Some(network) = &mut self.network {
@@ -126,7 +127,7 @@ impl Supervisor {
         reply.push(std::mem::take(&mut self.has_changed_file).into());
         reply.push(std::mem::take(&mut self.has_renamed_file).into());
         reply.push(std::mem::take(&mut self.has_data_at_risk).into());
-        reply.push((self.caveats != Caveats::default()).into());
+        reply.push(u8::from(self.caveats != Caveats::default()) | (u8::from(self.awaits_wall_clock()) << 1));
         let disk_error = std::mem::take(&mut self.disk_errors.description);
         reply.extend((disk_error.len() as u16).to_le_bytes());
         reply.extend(disk_error.bytes());

@@ -170,7 +170,7 @@ class SimulatedNodes(Nodes):
 
     def _skew_clock(self, step: FaultStep, fault: Fault, node: Node) -> _Heal:
         def shift(amount: int) -> None:
-            node.machine.clock_offset += amount
+            node.shift_clock(amount)
             self.max_clock_offset = max(self.max_clock_offset, abs(node.machine.clock_offset))
 
         def heal() -> None:

@@ -188,6 +188,12 @@ class Node:
             self.machine.set_paused(False)
             self._request_turn(self._process, self._events.now)
 
+    def shift_clock(self, amount: int) -> None:
+        """Set the wall clock ahead, or back if `amount` is negative."""
+        self.machine.clock_offset += amount
+        if self._process and self.machine.awaits_wall_clock:
+            self._request_turn(self._process, self._events.now)
+
     def end_disk_fault(self, fault: DiskFault) -> None:
         """Let the disk work again, and restart the program if the fault has hit it."""
         self.disk_faults.remove(fault)

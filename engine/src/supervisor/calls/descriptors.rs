@@ -37,7 +37,7 @@ use crate::supervisor::{Supervisor, os};
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 /// The second byte of the requests for terminals, and for the flags and the fill level of any descriptor.
 const GENERIC_IOCTL_GROUP: u8 = b'T';
-const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
+pub(super) const POLLFD_SIZE: usize = size_of::<libc::pollfd>();
 
 impl Supervisor {
     /// Handles `read`, `recvfrom`, `accept` and the like. The random devices return seeded bytes.
@@ -274,7 +274,7 @@ pub(super) fn read_buffers(call: &Call) -> Vec<u8> {
     data
 }
 
-fn read_pollfds(call: &Call) -> Vec<u8> {
+pub(super) fn read_pollfds(call: &Call) -> Vec<u8> {
     call.thread.read(call.arguments[0], MAX_TRANSFER.min(call.arguments[1] as u32 as usize * POLLFD_SIZE))
 }
 

@@ -6,6 +6,7 @@
 //! writes first after the peer's close      EPIPE              works; the peer then resets the connection
 //! writes after the peer's SHUT_RD          EPIPE              works
 //! reads after a close with SO_LINGER 0     end of the file    ECONNRESET
+//! writes 1 MB that is not read             blocks at 200 kB   works
 //! ```
 
 use std::fs::File;
@@ -16,8 +17,9 @@ use syscalls::Sysno;
 use super::Action;
 use super::descriptors::read_flags;
 use super::transfers::{count_queued, is_remote};
-use crate::supervisor::network::names;
+use crate::supervisor::network::connection::{MAX_SEND_BUFFER, RECEIVE_WINDOW};
 use crate::supervisor::network::sockets::Socket;
+use crate::supervisor::network::{internet, names};
 use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
@@ -47,10 +49,11 @@ impl Supervisor {
             return Some(Action::Fail(self.take_refusal(file).unwrap_or(libc::EPIPE)));
         }
         let is_refused = |error: io::Error| error.kind() == io::ErrorKind::BrokenPipe;
-        if socket.has_stopped_writing
-            || is_remote(file)
-            || !names::send(file, &[], None).is_err_and(is_refused)
-        {
+        if socket.has_stopped_writing || is_remote(file) {
+            return None;
+        }
+        if !names::send(file, &[], None).is_err_and(is_refused) {
+            self.grow_buffer(file, size);
             return None;
         }
         if let Some(action) = self.report_reset(file) {
@@ -62,6 +65,30 @@ impl Supervisor {
         self.get_network().sockets.get_mut(file)?.has_stopped_writing = true;
         // The reset arrives before the send buffer has room again.
         Some(Action::Return(size.min(names::read_option(file, libc::SO_SNDBUF) as usize) as i64))
+    }
+
+    /// Gives the Unix socket the space of both buffers of TCP, if a write of `size` bytes needs that.
+    fn grow_buffer(&mut self, file: &File, size: usize) {
+        let read_capacity = || names::read_option(file, libc::SO_SNDBUF) as usize;
+        let needed = count_queued(file, libc::TIOCOUTQ).saturating_add(size);
+        // A Unix socket stops being writable when it is a quarter full.
+        if needed <= read_capacity() / 4 {
+            return;
+        }
+        let sockets = &self.get_network().sockets;
+        let Some(socket) = sockets.get(file) else { return };
+        let window = sockets.find_partner(socket).and_then(|peer| peer.read_buffer_size(libc::SO_RCVBUF));
+        let wanted = socket.read_buffer_size(libc::SO_SNDBUF).unwrap_or(MAX_SEND_BUFFER)
+            + window.unwrap_or(RECEIVE_WINDOW);
+        // The first needs root, and the second is limited by `wmem_max`. The kernel doubles the value.
+        for option in [libc::SO_SNDBUFFORCE, libc::SO_SNDBUF] {
+            if read_capacity() < wanted {
+                _ = internet::set_option(file, libc::SOL_SOCKET, option, &(wanted as i32 / 2).to_ne_bytes());
+            }
+        }
+        if read_capacity() < wanted.min(needed) {
+            self.caveats.withheld.insert("TCP buffers above net.core.wmem_max within a node".to_owned());
+        }
     }
 
     /// Fails one call if the peer has closed its socket with data unread, or with a linger time of 0.

@@ -40,6 +40,7 @@ mod log;
 mod proc_files;
 mod proc_text;
 mod reconnection;
+mod refusals;
 mod signals;
 mod socket_options;
 mod sockets;
@@ -48,6 +49,7 @@ mod time;
 pub mod timers;
 mod transfers;
 mod udp;
+mod wall_clock;
 
 use std::io;
 

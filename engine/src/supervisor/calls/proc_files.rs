@@ -32,6 +32,8 @@ impl Supervisor {
             self.log_event(call.thread, || format!("reads the host's {}", path.display()));
             return Ok(None);
         };
+        // `epoll_ctl` rejects a file in memory. It is not trapped, so the attempt itself cannot be noted.
+        self.caveats.withheld.insert("epoll on /proc".to_owned());
         // The thread creates the file itself, so that it gets the descriptor that `open` would have returned.
         call.thread.write(call.scratch_address(), b"proc\0");
         let closes = if flags & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };

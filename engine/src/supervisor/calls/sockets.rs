@@ -84,6 +84,9 @@ impl Supervisor {
             Sysno::recvfrom if fifth != 0 => sixth,
             Sysno::recvmsg if call.thread.read_words(second).is_some_and(|[place]| place != 0) => second + 8,
             Sysno::accept | Sysno::accept4 => 0,
+            Sysno::poll | Sysno::ppoll | Sysno::epoll_wait | Sysno::epoll_pwait | Sysno::epoll_pwait2 => {
+                return self.execute_poll(call);
+            }
             _ => return self.run_to_next_stop(call.thread),
         };
         let Some((_, socket)) = self.find_tcp_socket(call) else { return self.run_to_next_stop(call.thread) };

@@ -192,9 +192,7 @@ impl Supervisor {
         if os::is_blocking(file) {
             return Ok(Action::Return(-i64::from(errno)));
         }
-        if let Some(entry) = sockets.get_mut(file) {
-            entry.connect_result = Some(errno);
-        }
+        sockets.set_connect_result(file, errno);
         // An edge-triggered `epoll` needs a new event. Setting the size of the send buffer causes one.
         let size = names::read_option(file, libc::SO_SNDBUF) / 2; // the kernel doubles it
         internet::set_option(file, libc::SOL_SOCKET, libc::SO_SNDBUF, &size.to_ne_bytes())?;

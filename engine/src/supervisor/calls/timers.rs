@@ -15,6 +15,7 @@ use syscalls::Sysno;
 
 use super::Action;
 use super::time::{TIMESPEC, TIMEVAL, read_time, split_time};
+use super::wall_clock::{is_wall_clock, move_deadline};
 use crate::supervisor::clock::{NEVER, SECOND, Time};
 use crate::supervisor::thread::Call;
 use crate::supervisor::tracee::Tracee;
@@ -56,9 +57,15 @@ pub struct Timer {
     deadline: Time,
     /// It is 0 for a timer that fires once.
     interval: Time,
+    /// Those of its last setting, such as `TIMER_ABSTIME`.
+    flags: i32,
 }
 
 impl Timer {
+    pub(super) fn follows_wall_clock(&self) -> bool {
+        self.deadline != NEVER && is_wall_clock(self.clock) && self.flags & libc::TIMER_ABSTIME != 0
+    }
+
     /// Returns 0 only for a timer that is not armed, as the kernel does.
     fn time_left(&self, now: Time) -> Time {
         if self.deadline == NEVER { 0 } else { self.deadline.saturating_sub(now).max(1) }
@@ -99,6 +106,16 @@ impl Supervisor {
         self.timers.iter().map(|timer| timer.deadline).min().unwrap_or(NEVER)
     }
 
+    /// Moves the timers that follow the wall clock, which has jumped ahead.
+    pub(super) fn move_timers(&mut self, jump: Time) {
+        for timer in self.timers.iter_mut().filter(|timer| timer.follows_wall_clock()) {
+            timer.deadline = move_deadline(timer.deadline, jump, self.clock.now());
+            if matches!(timer.name, Name::Descriptor(_)) && timer.flags & libc::TFD_TIMER_CANCEL_ON_SET != 0 {
+                self.caveats.denials.insert("the effect of TFD_TIMER_CANCEL_ON_SET".to_owned());
+            }
+        }
+    }
+
     /// Handles `timerfd_create` and `timer_create`.
     pub(super) fn create_timer(&mut self, call: &Call) -> io::Result<Action> {
         let [clock, event, id_address, ..] = call.arguments;
@@ -134,8 +151,8 @@ impl Supervisor {
         let index = existing
             .unwrap_or_else(|| self.add_timer(call, Name::Alarm, libc::CLOCK_MONOTONIC, Notification::Alarm));
         match call.number {
-            Sysno::getitimer => self.swap_setting(call, index, 0, second, false),
-            Sysno::setitimer => self.swap_setting(call, index, second, third, false),
+            Sysno::getitimer => self.swap_setting(call, index, 0, second, 0),
+            Sysno::setitimer => self.swap_setting(call, index, second, third, 0),
             // `alarm(seconds)` returns the seconds that the previous setting had left. 0 disarms it.
             _ => {
                 let (timer, seconds) = (&mut self.timers[index], Time::from(first as u32));
@@ -172,23 +189,24 @@ impl Supervisor {
                 self.timers.remove(index);
                 Action::Execute
             }
-            Sysno::timer_gettime | Sysno::timerfd_gettime => self.swap_setting(call, index, 0, second, false),
-            _ => self.swap_setting(call, index, new, old, second as i32 & libc::TIMER_ABSTIME != 0),
+            Sysno::timer_gettime | Sysno::timerfd_gettime => self.swap_setting(call, index, 0, second, 0),
+            _ => self.swap_setting(call, index, new, old, second as i32),
         }
     }
 
     /// Writes a timer's setting to the address `old`, and takes the one at `new`. Either may be null.
-    fn swap_setting(&mut self, call: &Call, index: usize, new: u64, old: u64, is_absolute: bool) -> Action {
+    fn swap_setting(&mut self, call: &Call, index: usize, new: u64, old: u64, flags: i32) -> Action {
         let timer = &mut self.timers[index];
         // `setitimer` takes seconds and microseconds, and the other calls seconds and nanoseconds.
         let unit = if timer.name == Name::Alarm { TIMEVAL } else { TIMESPEC };
         let previous = [timer.interval, timer.time_left(self.clock.now())].map(|time| split_time(time, unit));
         if new != 0 {
+            timer.flags = flags;
             // A setting is two times of 16 bytes each: the interval, and the first expiry.
             timer.interval = read_time(call.thread, new, unit).max(0);
             timer.deadline = match read_time(call.thread, new + 16, unit) {
                 ..=0 => NEVER,
-                value if is_absolute => self.clock.time_of(timer.clock, value),
+                value if flags & libc::TIMER_ABSTIME != 0 => self.clock.time_of(timer.clock, value),
                 value => self.clock.after(value),
             };
             // Setting a `timerfd` discards the expiries that have not been read.
@@ -212,7 +230,15 @@ impl Supervisor {
     fn add_timer(&mut self, call: &Call, name: Name, clock: i32, notification: Notification) -> usize {
         let process = self.threads[call.thread].process;
         self.timers.retain(|timer| (timer.process, timer.name) != (process, name));
-        self.timers.push(Timer { process, name, clock, notification, deadline: NEVER, interval: 0 });
+        self.timers.push(Timer {
+            process,
+            name,
+            clock,
+            notification,
+            deadline: NEVER,
+            interval: 0,
+            flags: 0,
+        });
         self.timers.len() - 1
     }
 }

@@ -20,9 +20,9 @@ use crate::supervisor::os;
 
 // The sizes of Linux on Ethernet. The send buffer grows while it limits a sender whose data gets through.
 const FIRST_SEND_BUFFER: usize = 87_040;
-const MAX_SEND_BUFFER: usize = 4 << 20;
-const MIN_SEND_BUFFER: usize = 4608;
-const RECEIVE_WINDOW: usize = 128 << 10;
+pub const MAX_SEND_BUFFER: usize = 4 << 20;
+pub const MIN_SEND_BUFFER: usize = 4608;
+pub const RECEIVE_WINDOW: usize = 128 << 10;
 /// The default of `wmem_default` and of `wmem_max`, and so a size that any host allows for a Unix socket.
 const UNIX_BUFFER: usize = 212_992;
 
@@ -109,15 +109,10 @@ impl Connection {
 
     /// Applies the options of the program's socket `file`, which has this `entry`.
     pub fn configure(&mut self, file: &File, entry: &Socket, output: &mut Vec<u8>) {
-        // Linux doubles these sizes, to allow for its own bookkeeping.
-        let read_size = |option| {
-            let size = entry.read_option(SOL_SOCKET, option)?;
-            Some((2 * size as u32 as usize).clamp(MIN_SEND_BUFFER, MAX_SEND_BUFFER))
-        };
-        if let Some(size) = read_size(libc::SO_SNDBUF) {
+        if let Some(size) = entry.read_buffer_size(libc::SO_SNDBUF) {
             (self.send_buffer, self.has_fixed_buffer) = (size, true);
         }
-        if let Some(size) = read_size(libc::SO_RCVBUF) {
+        if let Some(size) = entry.read_buffer_size(libc::SO_RCVBUF) {
             self.window = size;
             self.resize_socket(size.min(UNIX_BUFFER));
         }

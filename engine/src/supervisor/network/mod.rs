@@ -22,7 +22,7 @@
 //! close       `collect_closes`   CLOSE ->     `receive`, `flush`   reads the end of the stream
 //! ```
 
-mod connection;
+pub mod connection;
 pub mod internet;
 pub mod names;
 mod segments;

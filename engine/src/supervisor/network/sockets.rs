@@ -10,6 +10,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 
+use super::connection::{MAX_SEND_BUFFER, MIN_SEND_BUFFER};
 use super::internet;
 use super::names::{self, Name};
 
@@ -68,6 +69,11 @@ impl Socket {
         Ok(probe)
     }
 
+    /// Returns whether its `connect` within the machine was refused, and no call has reported that yet.
+    pub fn is_refused(&self) -> bool {
+        self.connect_result == Some(libc::ECONNREFUSED)
+    }
+
     pub fn store(&mut self, setting: Setting) {
         self.settings.retain(|old| (old.level, old.option) != (setting.level, setting.option));
         self.settings.push(setting);
@@ -76,6 +82,12 @@ impl Socket {
     /// Returns an integer option, if the program has set it.
     pub fn read_option(&self, level: i32, option: i32) -> Option<i32> {
         self.read_field(level, option, 0)
+    }
+
+    /// Returns the effect of `SO_SNDBUF` or `SO_RCVBUF`. Linux doubles the value, for its own bookkeeping.
+    pub fn read_buffer_size(&self, option: i32) -> Option<usize> {
+        let size = self.read_option(libc::SOL_SOCKET, option)?;
+        Some((2 * size as u32 as usize).clamp(MIN_SEND_BUFFER, MAX_SEND_BUFFER))
     }
 
     /// Returns the seconds of `SO_LINGER`, if it is on.
@@ -119,6 +131,8 @@ pub struct Sockets {
     entries: BTreeMap<u64, Socket>,
     /// The name and the inode of each socket that was bound, by port.
     ports: BTreeMap<u16, Vec<(Name, u64)>>,
+    /// The name and the inode of each socket that may still be open and refused.
+    refused: Vec<(Name, u64)>,
     /// The number of names so far. It makes those of sockets with the same address differ.
     name_count: u16,
     /// The last ephemeral port. It survives a restart, so that a new connection is not taken for an old one.
@@ -147,6 +161,20 @@ impl Sockets {
 
     pub fn get_mut(&mut self, file: &File) -> Option<&mut Socket> {
         self.entries.get_mut(&identify(file))
+    }
+
+    pub fn set_connect_result(&mut self, file: &File, errno: i32) {
+        let Some(socket) = self.get_mut(file) else { return };
+        socket.connect_result = Some(errno);
+        if socket.is_refused() {
+            self.refused.extend(names::read_own(file).map(|name| (name, identify(file))));
+        }
+    }
+
+    /// Returns the inodes of the open sockets that are refused.
+    pub fn list_refused(&mut self) -> Vec<u64> {
+        self.refused.retain(|(name, inode)| self.entries[inode].is_refused() && names::is_taken(*name));
+        self.refused.iter().map(|(_, inode)| *inode).collect()
     }
 
     pub fn find_partner(&self, socket: &Socket) -> Option<&Socket> {

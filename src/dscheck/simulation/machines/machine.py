@@ -99,6 +99,8 @@ class Machine(ABC):
         """Its system calls, if the host `logs_calls`. `read_files` fetches them."""
         self.clock_offset = 0
         """What is added to the wall clock from the next turn on. The monotonic clock is not affected."""
+        self.awaits_wall_clock = False
+        """Whether a change of `clock_offset` would move the wake time of its last turn."""
         self.stops_at_tearable_write = False
         """Whether a turn ends after a write that can be torn, so that a power loss can precede its sync."""
         self.error_rates = NO_ERRORS

@@ -59,13 +59,14 @@ _SUPERVISOR_ENDED: Final = "its supervisor ended unexpectedly; the system may be
 _TURN_TAG: Final = b"\0"
 _TURN_REQUEST: Final = Struct("<x???BBqqq")
 """The tag, three flags that end the turn early, the `ErrorRates`, `now`, `until`, and the clock's offset."""
-_TURN_REPLY: Final = Struct("<xqqq????H")
-"""The tag, the time at the end of the turn, the wake time, the exit status, four flags, and a size.
+_TURN_REPLY: Final = Struct("<xqqq???BH")
+"""The tag, the time at the end of the turn, the wake time, the exit status, three flags, two bits and a size.
 
-The *wake time* is when the program needs its next turn, if no input arrives before. The first three flags are
-those of `Turn`, and the fourth says whether there are caveats to fetch. The size is that of the text
-`Turn.disk_error`, which precedes the chunks.
+The *wake time* is when the program needs its next turn, if no input arrives before. The flags are those of
+`Turn`. The size is that of the text `Turn.disk_error`, which precedes the chunks.
 """
+_HAS_CAVEATS: Final = 1
+_AWAITS_WALL_CLOCK: Final = 2
 _CHUNK_HEAD: Final = Struct("<?qQ")
 """The head of a *chunk*, one write of output: whether it went to standard error, its time, and its size."""
 _NONE: Final = 2**63 - 1
@@ -233,9 +234,7 @@ class SupervisedMachine(Machine):
         reply = self._exchange(head + data)
         if not reply.startswith(_TURN_TAG):
             _decode_reply("run a node", reply)  # it is an error
-        time, wake_time, status, changed, renamed, at_risk, has_caveats, error_size = _TURN_REPLY.unpack_from(
-            reply
-        )
+        time, wake_time, status, changed, renamed, at_risk, bits, error_size = _TURN_REPLY.unpack_from(reply)
         output: list[Chunk] = []
         log: list[Chunk] = []
         end = _TURN_REPLY.size + error_size
@@ -247,7 +246,8 @@ class SupervisedMachine(Machine):
         # The reply is incomplete, so the supervisor ended while it was sending.
         if end != len(reply):
             raise _SupervisorError("run a node", _SUPERVISOR_ENDED)
-        if has_caveats:
+        self.awaits_wall_clock = bool(bits & _AWAITS_WALL_CLOCK)
+        if bits & _HAS_CAVEATS:
             self._fetch_caveats()
         wake_time, status = None if wake_time == _NONE else wake_time, None if status == _NONE else status
         return Turn(time, wake_time, output, log, status, changed, renamed, at_risk, disk_error)
