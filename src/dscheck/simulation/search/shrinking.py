@@ -5,16 +5,15 @@ A plan is a list of timed calls and faults. A failed one may have a hundred, of 
     0.842 s  partition n2 from n0 and n1 for 38 ms
     0.875 s  n2: broadcast message=180
 
-`Shrinker.run` first tries to remove whole kinds of fault, and cuts off the end of the plan. Then it repeats
+`Shrinker.run` first cuts off the steps after the failure, and tries the plan without faults. Then it repeats
 these attempts until none succeeds:
 
-1. keep only the calls of the *witness*, which are those that the checker names in the anomaly;
-2. remove all faults, or all of one kind;
-3. remove ever smaller chunks of the faults, and then of the calls;
-4. make each fault milder.
+1. remove blocks of steps, first large ones that are unlikely to matter, and at last single steps (`blocks`);
+2. remove all faults of one kind;
+3. make each fault milder.
 
-Failure is not monotone: a plan may pass although a part of it fails. So nothing is inferred. A candidate
-replaces the best plan only after its own run has shown the same anomaly.
+Failure is not monotone: a plan may pass although a part of it fails. So a candidate replaces the best
+plan only after its own run has shown the same anomaly.
 
 A `Trial` is one run of a plan, with the check of its history. Its status is "failed", "passed", "undecided",
 or "vacuous" if it had too few calls to test anything. If a plan has faults, its run ends with a *recovery
@@ -30,9 +29,10 @@ from typing import Final
 
 from dscheck.common.limits import Budget
 from dscheck.harness.plan import MILLISECOND, CallStep, FaultStep, Plan, Step
+from dscheck.simulation.search.blocks import choose_block, estimate_needs
 from dscheck.simulation.search.differences import Difference, compare_runs
 from dscheck.simulation.search.trial import Status, Trial
-from dscheck.simulation.search.witness import list_witness_times
+from dscheck.simulation.search.witness import find_failure_time
 from dscheck.simulation.settings import DISK_ERROR, MESSAGE_FAULTS
 from dscheck.simulation.trace import list_struck_kinds
 
@@ -167,37 +167,30 @@ class Shrinker:
         return False
 
     def _shrink(self) -> None:
-        # Removing the faults also removes the calls of the recovery phase. So it is tried first, while the
+        self._cut_after_failure()
+        # Removing the faults also removes the calls of the recovery phase. So it is tried early, while the
         # plan has enough calls of its own to fail.
-        self._remove_kinds()
-        self._truncate()
+        self._remove_faults()
         previous = None
         while self.best is not previous:
             previous = self.best
-            self._keep_witness()
+            self._remove_blocks()
             self._remove_kinds()
-            self._remove_chunks(FaultStep)
-            self._remove_chunks(CallStep)
             self._simplify_faults()
 
-    def _truncate(self) -> None:
-        """Find a short prefix that fails: up to where the failure shows, and then by a rough bisection."""
-        run = self.best.run
-        end = max(list_witness_times(self.best), default=run.simulated_time - run.start_time)
+    def _cut_after_failure(self) -> None:
+        end = find_failure_time(self.best)
         self._try(step for step in self._steps if step.time <= end)
-        passing = -1  # the length of the longest prefix that is known not to fail
-        # The bisection stops when about a quarter of the steps is in question. The removal of chunks handles
-        # those. A successful `_try` shortens `_steps`, which is the upper end of the range.
-        while passing + 1 < len(self._steps) - len(self._steps) // 4:
-            middle = (passing + len(self._steps)) // 2
-            if not self._try(self._steps[:middle]):
-                passing = middle
 
-    def _keep_witness(self) -> None:
-        """Try to keep only the calls of the checker's witness, or else those on its keys."""
-        for whole_keys in (False, True):
-            if times := list_witness_times(self.best, whole_keys=whole_keys):
-                self._try(step for step in self._steps if isinstance(step, FaultStep) or step.time in times)
+    def _remove_blocks(self) -> None:
+        rejected: list[list[Step]] = []
+        needs = estimate_needs(self.best)
+        while block := choose_block(needs, rejected):
+            removed = set(block)
+            if self._try(step for step in self._steps if step not in removed):
+                needs = estimate_needs(self.best)
+            else:
+                rejected.append(block)
 
     def _list_kinds(self) -> list[str]:
         return sorted({step.kind for step in self._steps if isinstance(step, FaultStep)})
@@ -205,25 +198,23 @@ class Shrinker:
     def _without_kind(self, kind: str) -> tuple[Step, ...]:
         return tuple(step for step in self._steps if isinstance(step, CallStep) or step.kind != kind)
 
+    def _remove_faults(self) -> None:
+        kinds = self._list_kinds()
+        if len(kinds) == 1:
+            self._remove_kind(kinds[0])
+        else:
+            self._try(step for step in self._steps if isinstance(step, CallStep))
+
     def _remove_kinds(self) -> None:
         """Try the plan without any fault, and then without each kind of fault."""
-        self._try(step for step in self._steps if isinstance(step, CallStep))
+        self._remove_faults()
         for kind in self._list_kinds():
-            steps = self._without_kind(kind)
-            if self._try(steps):
-                continue
-            status = self._rejected.get(steps, "vacuous")
-            if status != "vacuous":
-                self._passes_without[kind] = status == "passed"
+            self._remove_kind(kind)
 
-    def _remove_chunks(self, step_type: type[Step]) -> None:
-        """Remove ever smaller chunks of the calls or the faults, as in delta debugging."""
-        size = len(self._steps) + 1
-        while size > 1 and (steps := [step for step in self._steps if isinstance(step, step_type)]):
-            size = (min(size, len(steps)) + 1) // 2
-            for start in range(0, len(steps), size):
-                chunk = set(steps[start : start + size])
-                self._try(step for step in self._steps if step not in chunk)
+    def _remove_kind(self, kind: str) -> None:
+        steps = self._without_kind(kind)
+        if not self._try(steps) and (status := self._rejected.get(steps, "vacuous")) != "vacuous":
+            self._passes_without[kind] = status == "passed"
 
     def _simplify_faults(self) -> None:
         """Replace each fault by a milder form, for as long as the plan still fails."""
