@@ -1,6 +1,6 @@
 """Shrinks the first failure of several servers, and prints how far that gets with each number of runs.
 
-    python -m benchmarks.simulation.shrinking --shrink 10 --shrink 200
+python -m benchmarks.simulation.shrinking --shrink 10 --shrink 200
 """
 
 from __future__ import annotations

@@ -1682,3 +1682,6 @@ def enter_namespaces() -> None:
 
 def set_up_namespaces(folders: Sequence[str], visible: Sequence[str]) -> None:
     """As process 1, make all files read-only, and replace `folders` by empty ones, except for `visible`."""
+
+def mount_aliases(aliases: Sequence[tuple[str, str]]) -> None:
+    """After `set_up_namespaces`, show the first folder of each pair at the second path too."""

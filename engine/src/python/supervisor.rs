@@ -131,6 +131,12 @@ fn set_up_namespaces(folders: Vec<PathBuf>, visible: Vec<PathBuf>) -> PyResult<(
     Ok(isolation::set_up_namespaces(&folders, &visible)?)
 }
 
+/// Called after that: shows the first folder of each pair at the second path too.
+#[pyfunction]
+fn mount_aliases(aliases: Vec<(PathBuf, PathBuf)>) -> PyResult<()> {
+    Ok(isolation::mount_aliases(aliases)?)
+}
+
 /// Lets the supervisors that are forked from this process search each program for `rdrand` only once.
 #[pyfunction]
 fn share_code_searches() -> PyResult<()> {
@@ -141,5 +147,6 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<Supervisor>()?;
     module.add_function(wrap_pyfunction!(share_code_searches, module)?)?;
     module.add_function(wrap_pyfunction!(enter_namespaces, module)?)?;
+    module.add_function(wrap_pyfunction!(mount_aliases, module)?)?;
     module.add_function(wrap_pyfunction!(set_up_namespaces, module)?)
 }

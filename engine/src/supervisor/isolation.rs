@@ -12,6 +12,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{chroot, symlink};
 use std::path::{Path, PathBuf};
 
 use super::os::{self, check};
@@ -60,15 +61,72 @@ pub fn set_up_namespaces(folders: &[PathBuf], visible: &[PathBuf]) -> io::Result
         mount(none, folder, c"tmpfs", 0, TMPFS_OPTIONS)?;
     }
     for (path, original) in originals {
-        if original.metadata()?.is_dir() {
-            fs::create_dir(path)?;
-        } else {
-            File::create_new(path)?;
-        }
-        // `link_to` gives the path in /proc/self/fd, which still leads to the hidden entry.
-        mount(&os::link_to(&original), path, c"", libc::MS_BIND | libc::MS_REC, c"")?;
+        restore(&original, path)?;
     }
     start_loopback()
+}
+
+/// Shows the first folder of each pair at the second path too. A folder that is not visible is skipped.
+///
+/// A replay thus gives its nodes the paths of the saved run. Call this after `set_up_namespaces`.
+pub fn mount_aliases(mut aliases: Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
+    if std::process::id() != 1 {
+        return Err(io::Error::other("this process is not in namespaces of its own"));
+    }
+    // An alias may lie within another, or hide the folder of another.
+    aliases.sort_by(|one, other| one.1.cmp(&other.1));
+    let open = |(folder, alias): (PathBuf, PathBuf)| Some((os::open_handle(&folder, true).ok()?, alias));
+    let originals: Vec<_> = aliases.into_iter().filter_map(open).collect();
+    for (original, alias) in originals {
+        if fs::create_dir_all(&alias).is_err() {
+            create_in_read_only_folder(&alias)?;
+        }
+        bind(&original, &alias)?;
+    }
+    Ok(())
+}
+
+/// Creates a folder, by replacing its nearest existing ancestor with one in memory that has the same entries.
+fn create_in_read_only_folder(path: &Path) -> io::Result<()> {
+    let parent = path.ancestors().find(|folder| folder.is_dir()).ok_or(io::ErrorKind::NotFound)?;
+    let rest = path.strip_prefix(parent).map_err(io::Error::other)?;
+    let open = |entry: fs::DirEntry| {
+        Some((
+            entry.file_name(),
+            os::open_handle(&entry.path(), false).ok()?,
+            fs::read_link(entry.path()).ok(),
+        ))
+    };
+    let entries: Vec<_> = fs::read_dir(parent)?.flatten().filter_map(open).collect();
+    let none = Path::new("none");
+    mount(none, parent, c"tmpfs", 0, c"mode=755")?;
+    // The path `/` still leads to the old root, and `/..` to what is mounted on it.
+    let is_root = parent == Path::new("/");
+    let copy = if is_root { Path::new("/..") } else { parent };
+    for (name, original, link_target) in entries {
+        match link_target {
+            Some(target) => symlink(target, copy.join(name))?,
+            None => restore(&original, &copy.join(name))?,
+        }
+    }
+    fs::create_dir_all(copy.join(rest))?;
+    mount(none, copy, c"", libc::MS_REMOUNT | libc::MS_RDONLY, c"")?;
+    if is_root { chroot(copy) } else { Ok(()) }
+}
+
+/// Shows an entry that a mount has hidden, at a path that does not exist yet.
+fn restore(original: &File, path: &Path) -> io::Result<()> {
+    if original.metadata()?.is_dir() {
+        fs::create_dir(path)?;
+    } else {
+        File::create_new(path)?;
+    }
+    bind(original, path)
+}
+
+fn bind(original: &File, path: &Path) -> io::Result<()> {
+    // `link_to` gives the path in /proc/self/fd, which leads even to a hidden entry.
+    mount(&os::link_to(original), path, c"", libc::MS_BIND | libc::MS_REC, c"")
 }
 
 /// Draws the id of the next process, so that ids differ between nodes, as they would on one host.

@@ -8,6 +8,7 @@ Start at `run`, which uses the other modules in this order:
     recovery     after the last fault, waits until calls succeed again, and reads all data from every node
     account      counts the calls and faults, so that the result can say what was tested
     revisions    the rules by which a simulated plan of each release is executed
+    relocation   finds the files of a saved plan in another checkout
 
 The harness checks no history. `docs/design/harness.md` has its rules and time limits.
 """

@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 from dscheck.common.errors import DscheckError
 from dscheck.common.stored import RECORDING_PLAN, StoredFileError
 from dscheck.harness.plan import PLAN_FILE, FaultStep, Plan
+from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place
 
 _FIX: Final = "correct it, or record again"
 _SYSTEM_OPTIONS: Final = {
@@ -42,6 +43,7 @@ _SHAPE: Final = {
     "commands": [str],
     "node_names": [str],
     "plan": dict,
+    **PLACE_SHAPE,
 }
 """The file's fields and their types. `(str, None)` also allows null, and "*" stands for any key."""
 SYSTEM_OPTIONS: Final = tuple(_SYSTEM_OPTIONS)
@@ -97,16 +99,19 @@ def check_steps(plan: Plan, targets: Mapping[str, Sequence[str]]) -> None:
 
 def write_plan(folder: Path, saved: SavedPlan) -> None:
     stored = {**RECORDING_PLAN.header(), **saved._asdict(), "plan": saved.plan.to_json()}
+    stored |= describe_place(folder)
     (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
 
 
-def read_plan(path: Path) -> SavedPlan:
+def read_plan(path: Path, system: str = "") -> SavedPlan:
     """Read the options and faults that a recorded run has saved. No code of the run is imported.
 
     To inject the same faults again, pass the result's `plan` and `tuple(faults)` to `Run`.
 
     Args:
         path: A run's folder, or its `plan.json`.
+        system: The `file.py:Class` to use instead of a saved class of the same name. By default the plan's
+            files are looked for in the current checkout.
 
     Returns:
         A named tuple. `system` and `workload` are arguments for `resolve_system` and `load_workload_class`.
@@ -125,11 +130,18 @@ def read_plan(path: Path) -> SavedPlan:
         plan = Plan.from_json(stored["plan"])
     except StoredFileError as error:
         raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
+    options = {name: stored["system_options"][name] for name in SYSTEM_OPTIONS}
+    program, settings = options["program"], options["server_settings"]
+    is_replaced = ".py:" in system and system.rpartition(".py:")[2] == stored["system"].rpartition(".py:")[2]
+    sources = [stored["system"], stored["workload"], program or "", *settings.values()]
+    relocate = Place(file.parent, stored.get("place")).locate(sources, system if is_replaced else "").apply
+    options["program"] = program and relocate(program)
+    options["server_settings"] = {name: relocate(value) for name, value in settings.items()}
     return SavedPlan(
-        system=stored["system"],
+        system=system if is_replaced else relocate(stored["system"]),
         has_url=stored["has_url"],
-        system_options={name: stored["system_options"][name] for name in SYSTEM_OPTIONS},
-        workload=stored["workload"],
+        system_options=options,
+        workload=relocate(stored["workload"]),
         load_options={name: stored["load_options"][name] for name in LOAD_OPTIONS},
         commands=stored["commands"],
         node_names=stored["node_names"],

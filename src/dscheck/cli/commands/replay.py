@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -42,6 +42,7 @@ from dscheck.common.stored import RECORDING_PLAN, RESULT
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.harness.plan import PLAN_FILE
+from dscheck.harness.relocation import keep_class_name
 
 _outputs: Final = Outputs(*DIAGRAMS)
 """The options that write the trace to a file, such as `--html`, whose parameter is `output_html`."""
@@ -75,7 +76,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 )
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
-@option("Simulated runs", "--workload", metavar="FILE", help="The workload, if its file has moved.")
+@option("Simulated runs", "--workload", metavar="FILE", help="Another file for the workload.")
 @option(
     "Simulated runs",
     "--into",
@@ -97,6 +98,9 @@ def replay(
     FILE can also be a folder that `dscheck simulate` saved. Its plan is run with the command that is stored
     there, so replay only folders that you trust. To try a fixed program, add `-- COMMAND`. The folder of a
     real run is recorded again with the same faults, as by `dscheck record SYSTEM --plan FILE --verify`.
+
+    A folder from another checkout runs with the files of the current one. For a folder of `dscheck record`,
+    `-- ./FILE.py` names the system's file.
 
     The exit code is 1 if the violation still occurs. Otherwise it is 3 (undecided), because one trace does
     not prove the model correct.
@@ -137,9 +141,13 @@ def _replay_run(
     """Repeat the simulated or real run that is saved in a folder, and return the exit status."""
     if not (folder.is_dir() and _is_recorded(folder)):
         return _replay_simulation(folder, output_files, options)
-    if output_files or options["command"] or options["workload"]:
-        raise click.UsageError("a recorded run takes only --into; for more, use `dscheck record --plan`")
-    return _record_again(ctx, folder, options["into"])
+    command = options["command"]
+    if output_files or len(command) > 1 or not all(".py" in word for word in command):
+        raise click.UsageError(
+            "a recorded run takes only --into, --workload and -- ./FILE.py; "
+            "for more, use `dscheck record --plan`"
+        )
+    return _record_again(ctx, folder, **options)
 
 
 def _is_recorded(folder: Path) -> bool:
@@ -152,13 +160,17 @@ def _is_recorded(folder: Path) -> bool:
     return False
 
 
-def _record_again(ctx: click.Context, folder: Path, into: Path | None) -> int:
-    """Record and check the plan of a real run, and return the exit status."""
+def _record_again(
+    ctx: click.Context, folder: Path, command: Sequence[str], workload: str | None, into: Path | None
+) -> int:
+    """Record and check the plan of a real run, and return the exit status. `command` may name its system."""
     from dscheck.cli.commands.record import record  # lazily: the systems load slowly
     from dscheck.recording.plan_file import read_plan
 
     saved = read_plan(folder)
-    arguments = ["URL" if saved.has_url else saved.system, "--plan", str(folder), "--verify"]
+    system = keep_class_name(command[0], saved.system) if command else saved.system
+    arguments = ["URL" if saved.has_url else system, "--plan", str(folder), "--verify"]
+    arguments += ["--workload", workload] if workload else []
     # `commands` names the user's own faults, each of which was given as a pair of shell commands.
     if saved.has_url or saved.commands:
         arguments += [word for name in saved.commands for word in ("--fault-command", name, "INJECT", "HEAL")]

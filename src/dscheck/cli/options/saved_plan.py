@@ -40,7 +40,7 @@ def apply_plan(
     A fault is either built in, or is injected by the user's commands. For the second kind, the plan has only
     the name, in `saved.commands`, and the user must give the commands again.
     """
-    saved = read_plan(path)
+    saved = read_plan(path, format_system_source(system))
     if options["faults"]:
         raise click.UsageError(f"--plan names the faults: remove --fault, or edit the steps in {path}")
     planned = set(saved.faults)

@@ -177,31 +177,39 @@ def _run_machine(engine: ModuleType, stream: socket.socket) -> None:
 
     `cores` are the processors that it may use. `folders` are the node's writable folders, and `visible` the
     entries to mount into them. A machine that is not isolated gets a new folder inside the first instead.
+    `aliases` has a second path for some folders.
     """
     connection = Connection(stream)
-    cores, is_isolated, folders, visible = marshal.loads(connection.receive())
+    cores, is_isolated, folders, visible, aliases = marshal.loads(connection.receive())
     try:
         os.sched_setaffinity(0, cores)
         if is_isolated:
             engine.enter_namespaces()
             # Only a child enters the new namespace of process ids.
-            os.waitpid(_fork(_supervise, engine, connection, True, folders, visible), 0)
+            os.waitpid(_fork(_supervise, engine, connection, True, folders, visible, aliases), 0)
         else:
             from tempfile import TemporaryDirectory  # slow to import
 
             with TemporaryDirectory(prefix="dscheck-", dir=folders[0], ignore_cleanup_errors=True) as folder:
-                _supervise(engine, connection, False, [folder], [])
+                _supervise(engine, connection, False, [folder], [], {})
     except OSError as error:
         connection.reply(error=str(error))
 
 
 def _supervise(
-    engine: ModuleType, connection: Connection, is_isolated: bool, folders: list[str], visible: list[str]
+    engine: ModuleType,
+    connection: Connection,
+    is_isolated: bool,
+    folders: list[str],
+    visible: list[str],
+    aliases: dict[str, str],
 ) -> None:
     """Reply with the node's folder, and then serve requests until the connection ends or one fails."""
     try:
         if is_isolated:
             engine.set_up_namespaces(folders, visible)
+        if aliases:
+            engine.mount_aliases(list(aliases.items()))
         os.chdir(folders[0])
         os.mkdir(WORKING_FOLDER)
         os.chdir(WORKING_FOLDER)
@@ -212,7 +220,7 @@ def _supervise(
             while True:
                 method, arguments = marshal.loads(supervisor.serve_turns(connection.descriptor))
                 if method == "read_files":
-                    connection.reply(read_files(roots, visible))
+                    connection.reply(read_files(roots, [*visible, *aliases.values()]))
                 elif method == "write_files":
                     write_files(".", *arguments)
                     connection.reply(None)

@@ -17,6 +17,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
+from types import MappingProxyType
 from typing import ClassVar, Final, NamedTuple
 
 from dscheck.harness.revisions import find_rules
@@ -171,6 +172,8 @@ class Host(ABC):
     """Whether each machine has its own process ids, /tmp and network, and can write no other files."""
     logs_calls: bool = False
     """Whether new machines log their system calls, which only those in virtual time can."""
+    aliases: Mapping[str, str] = MappingProxyType({})
+    """For each of these folders, the path at which the programs of new machines see it, if isolated."""
 
     @abstractmethod
     def create_machine(self) -> Machine:

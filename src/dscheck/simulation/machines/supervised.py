@@ -23,7 +23,7 @@ import re
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -33,6 +33,7 @@ from typing import Any, Final, TypeVar
 
 from dscheck import _engine
 from dscheck.common.errors import DscheckError
+from dscheck.harness.relocation import replace_paths
 from dscheck.simulation.machines import launcher
 from dscheck.simulation.machines.machine import Caveats, Chunk, Host, Machine, Turn
 from dscheck.simulation.machines.program import Program
@@ -154,8 +155,10 @@ class SupervisedHost(Host):
         own_end, supervisor_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with supervisor_end, suppress(OSError):  # if the launcher has ended, the first request reports that
             socket.send_fds(self._control, [b"."], [supervisor_end.fileno()])
-        configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible)
+        aliases = dict(self.aliases) if self.is_isolated else {}
+        configuration = (os.sched_getaffinity(0), self.is_isolated, self._folders, visible, aliases)
         machine = machine_class(program, launcher.Connection(own_end), configuration)
+        machine.aliases = aliases
         if self.logs_calls:
             machine.log_calls()
         self._machines = [*(other for other in self._machines if not other.is_closed), machine]
@@ -173,6 +176,9 @@ class SupervisedHost(Host):
 
 class SupervisedMachine(Machine):
     """One node's supervisor, as seen from dscheck. The reply to the `configuration` is the node's folder."""
+
+    aliases: Mapping[str, str]
+    """Those of its host, which apply to its commands and their environments."""
 
     def __init__(self, program: Program, connection: launcher.Connection, configuration: object) -> None:
         super().__init__()
@@ -204,9 +210,16 @@ class SupervisedMachine(Machine):
 
     def _execute(self, program: Program, method: str, *arguments: object) -> None:
         """Start a program, by the supervisor's method `start` or `add_program`."""
+        # Of nested folders the innermost counts, so this changes only the paths that an alias would hide.
+        hidden = dict.fromkeys(self.aliases.values(), "") | {folder: folder for folder in self.aliases}
+        if any(replace_paths(word, hidden) != word for word in program.command):
+            raise DscheckError(f"cannot start {program.command[0]}: an alias hides one of its files")
         variables = {"TMPDIR": self._folder, **program.environment}
-        environment = [os.fsencode(f"{name}={value}") for name, value in sorted(variables.items())]
-        command = [os.fsencode(word) for word in program.command]
+        entries = [f"{name}={value}" for name, value in sorted(variables.items())]
+        command, environment = (
+            [os.fsencode(replace_paths(text, self.aliases)) for text in texts]
+            for texts in (program.command, entries)
+        )
         try:
             self._request(f"start {program.command[0]}", (method, (command, environment, *arguments)))
         except _SupervisorError as error:

@@ -13,7 +13,7 @@ the next block is smaller:
 >>> choose_block({"a": 0.9, "b": 0.1, "c": 0.3, "d": 0.1}, rejected=[["b", "d", "c"]])
 ['b', 'd']
 
-The update is that of probabilistic delta debugging (Wang et al., ESEC/FSE 2021).
+The update is that of probabilistic delta debugging.
 """
 
 from __future__ import annotations

@@ -30,6 +30,7 @@ from dscheck.common.options import OptionError
 from dscheck.common.stored import PLAN, StoredFileError
 from dscheck.common.text import escape_unprintable
 from dscheck.harness.plan import PLAN_FILE, Plan
+from dscheck.harness.relocation import PLACE_SHAPE, Place, describe_place, replace_paths
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.search.failed_run import describe_steps
 from dscheck.simulation.search.result import Simulation
@@ -55,6 +56,7 @@ _SHAPE: Final = {
     "plan": dict,
     "anomalies": [str],
     "digest": str,
+    **PLACE_SHAPE,
 }
 """The types of the fields of plan.json. A set lists the allowed values, and "*" stands for any key.
 
@@ -69,6 +71,7 @@ class SavedRun(NamedTuple):
     """The names of what was wrong with the run; empty if it did not fail."""
     digest: str
     """The hash of its messages and history, which shows whether a replay repeats it exactly."""
+    place: Place
 
 
 def check_new_folder(path: Path) -> None:
@@ -134,6 +137,7 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         "environment": setup.program.environment,
         "variables": setup.variables,
         **setup.list_further_fields(),  # for `record --simulate`, which runs real servers
+        **describe_place(folder, setup.relocation.working_folder),
         "consistency": setup.consistency,
         "time": "real" if setup.real_time else "virtual",
         "settings": run.settings.to_json(),
@@ -141,7 +145,9 @@ def _write_run(folder: Path, setup: Setup, trial: Trial) -> None:
         "anomalies": sorted(trial.check.signature),  # the names of what the check found wrong
         "digest": run.digest,
     }
-    (folder / PLAN_FILE).write_text(json.dumps(stored, indent=1) + "\n", "utf-8")
+    # The plan has the paths that the nodes saw, since the run may depend on them.
+    aliases = {json.dumps(path)[1:-1]: json.dumps(alias)[1:-1] for path, alias in setup.aliases.items()}
+    (folder / PLAN_FILE).write_text(replace_paths(json.dumps(stored, indent=1), aliases) + "\n", "utf-8")
     (folder / "history.jsonl").write_bytes(run.history)
     _write_output(folder, run)
 
@@ -187,6 +193,7 @@ def read_run(folder: Path) -> SavedRun:
         check_process_arguments([stored["workload"]], stored["variables"])
     except DscheckError as error:
         raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
+    place = Place(folder, stored.get("place"))
     if "system" in stored:  # a run of `record --simulate`
         from dscheck.simulation.servers.setup import SERVERS_SHAPE, ServerSetup  # the systems load slowly
 
@@ -194,7 +201,7 @@ def read_run(folder: Path) -> SavedRun:
             servers = ServerSetup.from_json(PLAN.read(file, {**_SHAPE, **SERVERS_SHAPE}, _FIX), settings)
         except OptionError as error:
             raise StoredFileError(f"{file} is damaged: {_FIX} ({error})") from None
-        return SavedRun(servers, plan, stored["anomalies"], stored["digest"])
+        return SavedRun(servers, plan, stored["anomalies"], stored["digest"], place)
     setup = Setup(
         program=Program(tuple(stored["command"]), stored["environment"]),
         variables=stored["variables"],
@@ -203,4 +210,4 @@ def read_run(folder: Path) -> SavedRun:
         consistency=tuple(stored["consistency"]),
         real_time=stored["time"] == "real",
     )
-    return SavedRun(setup, plan, stored["anomalies"], stored["digest"])
+    return SavedRun(setup, plan, stored["anomalies"], stored["digest"], place)

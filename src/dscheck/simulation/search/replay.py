@@ -14,12 +14,14 @@ of their messages and history. The folder also has the names of the saved run's 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import nullcontext
+from contextlib import chdir, nullcontext, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, Limits
 from dscheck.common.report.tree import Fact
+from dscheck.common.text import escape_unprintable
 from dscheck.common.verdict import Verdict
 from dscheck.simulation.search.differences import compare_with_saved
 from dscheck.simulation.search.folder import (
@@ -32,7 +34,7 @@ from dscheck.simulation.search.folder import (
 from dscheck.simulation.search.result import Simulation, build_result, qualify_failure
 from dscheck.simulation.search.starting import require_start
 from dscheck.simulation.search.tally import Summary, Tally
-from dscheck.simulation.search.trial import Trial, open_runner
+from dscheck.simulation.search.trial import Runner, Setup, Trial, open_runner
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -75,6 +77,10 @@ class Replay(Simulation):
         # The usual advice is left out if the run equals the saved one and was not saved to a new `folder`.
         if self.folder or self._example.run.digest != self._saved.digest:
             yield from super()._list_next_steps()
+        moves = self._setup.relocation.moves
+        if moves and not self.real_time_reason and self._example.run.digest != self._saved.digest:
+            causes = "other files, libraries or environment variables can change a run"
+            yield Fact("moved", f"the run was saved in {escape_unprintable(min(moves))}; {causes}", "note")
         if self._saved.anomalies and not self.failure:
             yield Fact("next", "to confirm a fix, simulate again: one run leaves the verdict undecided")
 
@@ -87,7 +93,7 @@ def replay_folder(
     workload: str | None,
     into: Path | None,
 ) -> Replay:
-    """Run the folder's plan once.
+    """Run the folder's plan, with the files of the current checkout.
 
     Args:
         announce: gets the command and the workload's file before they run.
@@ -98,11 +104,10 @@ def replay_folder(
     saved = read_run(folder)
     if into:
         check_new_folder(into)
-    setup = saved.setup.prepare_replay(command, workload, announce)
+    setup = saved.setup.prepare_replay(command, workload, saved.place, announce)
     budget, tally = Budget(Limits()), Tally()
     with saving_failed_start(into) if into else nullcontext():
-        with open_runner(setup) as runner, runner.pinned():
-            trial = runner.attempt(saved.plan, budget)
+        runner, trial = _repeat(setup, saved, budget)
         # An exit at the start is an error, unless it is the saved failure.
         if trial.run.digest != saved.digest:
             require_start(trial.run, setup.name)
@@ -115,3 +120,27 @@ def replay_folder(
     if not result.failure:  # a shrunk plan is not meant to cover every function and fault
         result = replace(result, account=replace(result.account, untested=()))
     return save_run(result, into) if into else result
+
+
+def _repeat(setup: Setup, saved: SavedRun, budget: Budget) -> tuple[Runner, Trial]:
+    """Run a saved plan. If it differs in another checkout, run it again with the files at their saved paths.
+
+    Even the length of a path can change a run, as it does for Node.js. But at its saved path, a checkout may
+    hide other files. So the second run counts only if it repeats the saved one, or alone shows its failure.
+    """
+
+    def attempt(variant: Setup) -> tuple[Runner, Trial]:
+        with chdir(setup.relocation.working_folder or "."), open_runner(variant) as runner, runner.pinned():
+            return runner, runner.attempt(saved.plan, budget)
+
+    def rank(trial: Trial) -> tuple[bool, bool]:
+        return trial.run.digest == saved.digest, not trial.check.signature.isdisjoint(saved.anomalies)
+
+    runner, trial = attempt(setup)
+    if trial.run.digest != saved.digest and runner.host.is_virtual and setup.relocation.moves:
+        with suppress(DscheckError):
+            aliases = {new: old for old, new in setup.relocation.moves.items()}
+            other_runner, other = attempt(replace(setup, aliases=aliases))
+            if rank(other) > rank(trial):
+                return other_runner, other
+    return runner, trial

@@ -14,10 +14,11 @@ why there is no verdict, with a remedy.
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from time import monotonic
 from typing import Any, Final, Literal
 
@@ -28,6 +29,7 @@ from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.levels import DURABLE
 from dscheck.harness.plan import SECOND, Plan
+from dscheck.harness.relocation import Place, Relocation
 from dscheck.simulation.checking import RunCheck, check_run
 from dscheck.simulation.final_reads import add_settling, find_settling_variant
 from dscheck.simulation.levels import resolve_levels
@@ -55,6 +57,7 @@ after the faults.
 def open_runner(setup: Setup) -> Iterator[Runner]:
     """Yield a runner in virtual time, or in real time if that is requested or the supervisor cannot run."""
     host, reason = setup.create_host()
+    host.aliases = setup.aliases
     with closing(host):
         yield Runner(setup, host, reason)
 
@@ -176,6 +179,10 @@ class Setup:
     consistency: tuple[str, ...]
     """The levels at which the history is checked."""
     real_time: bool
+    relocation: Relocation = field(default_factory=Relocation)
+    """In a replay, where the saved files are now."""
+    aliases: Mapping[str, str] = field(default_factory=dict)
+    """For each of these folders, the path at which the nodes see it."""
 
     @property
     def run_seconds(self) -> float:
@@ -217,21 +224,40 @@ class Setup:
         return {}
 
     def prepare_replay(
-        self, command: Sequence[str], workload: str | None, announce: Callable[[str], None]
+        self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]
     ) -> Setup:
-        """Return a stored setup, with another command or workload if one is given.
+        """Return a stored setup, with its files as they are now, or another command or workload if given.
 
         `announce` gets the command and the workload's file before they run.
         """
-        program = Program.resolve(command, self.variables) if command else self.program
+        relocation = place.locate([*self.program.command, self.workload.source])
+        variables = {name: relocation.apply(value) for name, value in self.variables.items()}
+        program = Program.resolve(command, variables) if command else _relocate(self.program, relocation)
         if not shutil.which(program.command[0]):
             raise DscheckError(
                 f"cannot find the stored program {program.command[0]!r}; add `-- COMMAND` to run another"
             )
         announce(f"running: {program.format_for_shell()}")
-        source = workload or self.workload.source
+        source = workload or relocation.apply(self.workload.source)
         if source not in WORKLOADS:  # not built in, so a user's file
             announce(f"workload: {source}")
         factory = find_workload(source)
         levels = resolve_levels(factory, self.consistency)
-        return replace(self, program=program, workload=factory, consistency=levels)
+        return replace(
+            self,
+            program=program,
+            variables=variables,
+            workload=factory,
+            consistency=levels,
+            relocation=relocation,
+        )
+
+
+def _relocate(program: Program, relocation: Relocation) -> Program:
+    """Return a stored program with new paths. A missing executable from its PATH is taken from ours."""
+    executable, *arguments = map(relocation.apply, program.command)
+    folder, name = os.path.split(program.command[0])
+    if not shutil.which(executable) and folder in program.environment.get("PATH", "").split(os.pathsep):
+        executable = os.path.abspath(found) if (found := shutil.which(name)) else executable
+    environment = {name: relocation.apply(value) for name, value in program.environment.items()}
+    return Program((executable, *arguments), environment)

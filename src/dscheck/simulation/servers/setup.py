@@ -13,6 +13,7 @@ on. The *final reads* are taken at the end of a run, after the faults.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -24,7 +25,8 @@ from dscheck.consistency.interpretation.final_reads import LEVELS as FINAL_READ_
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import resolve
 from dscheck.harness.plan import Plan, require_range
-from dscheck.recording.lookup import format_source
+from dscheck.harness.relocation import Place, keep_class_name
+from dscheck.recording.lookup import format_source, parse_file_path
 from dscheck.recording.run import require_offered
 from dscheck.recording.workloads import WORKLOADS, get_workload_name, load_workload_class
 from dscheck.recording.workloads.workload import Workload, has_final_read
@@ -47,6 +49,8 @@ from dscheck.simulation.workloads import WorkloadFactory, locate_errors
 
 SERVERS_SHAPE: Final = {"system": SYSTEM_SHAPE, "load": {"keys": int, "skew": float, "longest": int}}
 """The further fields of a saved plan, with their types. `load` has the workload's options."""
+_FILE: Final = re.compile(r".*\.py(:\w*)?", re.DOTALL)
+"""The source of a class in a user's file."""
 
 
 @dataclass(frozen=True)
@@ -137,23 +141,51 @@ class ServerSetup(Setup):
         return {"system": self.system.to_json(), "load": dict(self.workload.options)}
 
     def prepare_replay(
-        self, command: Sequence[str], workload: str | None, announce: Callable[[str], None]
+        self, command: Sequence[str], workload: str | None, place: Place, announce: Callable[[str], None]
     ) -> Setup:
-        """Return this stored setup, adapted for a replay.
+        """Return this stored setup, with its files as they are now.
 
-        A `command` is another executable for the servers, and `workload` the source of another workload.
-        `announce` gets lines that say which code will run.
+        `command` may have the system's file, another executable for the servers, or both. `workload` is the
+        source of another workload. `announce` gets lines that say which code will run.
         """
-        if len(command) > 1:
+        stored, (source, program) = self.system, self._split_command(command)
+        sources = [stored.source, self.workload.source, stored.program or "", *stored.settings.values()]
+        relocation = place.locate(sources, source)
+        system = replace(
+            stored,
+            origin=source or relocation.apply(stored.source),
+            program=program or (stored.program and relocation.apply(stored.program)),
+            settings={name: relocation.apply(value) for name, value in stored.settings.items()},
+        )
+        if not source and _FILE.fullmatch(system.source) and not parse_file_path(system.source).is_file():
             raise DscheckError(
-                "the system chooses its servers' arguments: name only their executable after --"
+                f"cannot find the system's file {parse_file_path(system.source)}: "
+                "replay in a checkout that has it, or add `-- ./FILE.py`"
             )
-        system = replace(self.system, program=command[0]) if command else self.system
         announce(f"system: {system.source}" + (f", with {system.program}" if system.program else ""))
-        factory = replace(self.workload, origin=locate_source(workload)) if workload else self.workload
-        if factory.source not in WORKLOADS:
-            announce(f"workload: {factory.source}")
-        return replace(self, system=system, workload=factory)
+        origin = locate_source(workload) if workload else relocation.apply(self.workload.source)
+        if origin not in WORKLOADS:
+            announce(f"workload: {origin}")
+        return replace(
+            self,
+            program=Program((system.source,), {}),
+            system=system,
+            workload=replace(self.workload, origin=origin),
+            relocation=relocation,
+        )
+
+    def _split_command(self, command: Sequence[str]) -> tuple[str, str]:
+        """Return the system's source and the servers' executable that a replay names; each may be empty."""
+        words, source = list(command), ""
+        is_file = words and _FILE.fullmatch(words[0]) and _FILE.fullmatch(self.system.source)
+        # The executable may be a script of Python too.
+        if is_file and os.path.basename(words[0]) != os.path.basename(self.system.program or ""):
+            source = keep_class_name(locate_source(words.pop(0)), self.system.source)
+        if len(words) > 1:
+            raise DscheckError(
+                "the system chooses its servers' arguments: name only its file or their executable after --"
+            )
+        return source, locate_program(words[0]) if words else ""
 
     @property
     def name(self) -> str:
@@ -218,3 +250,8 @@ def locate_source(source: str) -> str:
     """Return the name of a system or workload, with an absolute path if it is a user's file."""
     file, extension, rest = source.rpartition(".py")
     return f"{os.path.abspath(file + extension)}{rest}" if extension else source
+
+
+def locate_program(program: str) -> str:
+    """Return the absolute path of an executable or its folder, unless it is to be found on the PATH."""
+    return os.path.abspath(program) if os.path.exists(program) else program

@@ -28,7 +28,7 @@ from dscheck.recording.workloads.workload import Workload
 from dscheck.simulation.search.request import SimulationRequest
 from dscheck.simulation.search.result import Simulation
 from dscheck.simulation.search.simulate import search
-from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory, locate_source
+from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory, locate_program, locate_source
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.settings import FAULTS
 
@@ -108,7 +108,7 @@ def simulate_system(
     target = SimulatedSystem(
         _locate(system, System),
         level,
-        None if program is None else _locate_program(os.fspath(program)),
+        None if program is None else locate_program(os.fspath(program)),
         dict(server_settings or {}),
         promotes=FAILOVER in faults,
     )
@@ -155,10 +155,6 @@ def _locate(origin: str | type[_Class], base: type) -> str | type[_Class]:
     if "://" in origin:
         raise DscheckError("cannot simulate a server that dscheck does not start: name a system, not a URL")
     return locate_source(origin)
-
-
-def _locate_program(program: str) -> str:
-    return os.path.abspath(program) if os.path.exists(program) else program
 
 
 def _translate_fault(fault: str) -> str:

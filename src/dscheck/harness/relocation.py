@@ -1,0 +1,142 @@
+"""Finds the user's files when a saved plan is run in another checkout, as when its folder comes from CI.
+
+A plan names files by absolute paths, and stores its *place*: the working folder and the Python environment of
+the run. A *move* maps a folder of that time to the one that now has its files:
+
+>>> replace_paths("/ci/db/system.py:Db /ci/db2/log", {"/ci/db": "/laptop/db"})
+'/laptop/db/system.py:Db /ci/db2/log'
+
+The working folder has moved to the first of these that has one of the plan's files at the same relative path:
+the current folder; the one that lies relative to the plan as it did before; and itself. The plans of release
+0.4.0 have no place, so a file that is missing is looked for by the end of its path.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+PLACE_SHAPE: Final = {"place?": {"working_folder": str, "from_plan": str, "python": str}}
+"""The optional field of a saved plan. `from_plan` is the relative path from its folder to the working one."""
+_SEPARATORS: Final = r"""\s:;,="'"""
+"""What may surround a path in an argument or a variable."""
+
+
+def describe_place(folder: Path, working_folder: str = "") -> dict[str, Any]:
+    """Return the field for a plan that is saved in `folder`. The working folder is by default the current."""
+    working = os.path.abspath(working_folder)
+    relative = os.path.relpath(working, folder.resolve())
+    return {"place": {"working_folder": working, "from_plan": relative, "python": sys.prefix}}
+
+
+def replace_paths(
+    text: str, moves: Mapping[str, str], is_wanted: Callable[[str, str], bool] = lambda _old, _new: True
+) -> str:
+    """Replace the folders at the start of each path in a text, if `is_wanted(old path, new path)`."""
+
+    def move(match: re.Match[str]) -> str:
+        new = moves[match[1]] + match[2]
+        return new if is_wanted(match[0], new) else match[0]
+
+    folders = "|".join(map(re.escape, sorted(moves, key=len, reverse=True)))
+    pattern = rf"(?<![^{_SEPARATORS}])({folders})(/[^{_SEPARATORS}]*|(?![^{_SEPARATORS}]))"
+    return re.sub(pattern, move, text) if moves else text
+
+
+@dataclass(frozen=True)
+class Relocation:
+    """Where the files of a saved plan are now."""
+
+    moves: Mapping[str, str] = field(default_factory=dict)
+    """The new path of each folder, by its saved one."""
+    working_folder: str = ""
+    """Where the relative paths of the plan begin; empty for the current folder."""
+
+    def apply(self, text: str) -> str:
+        """Return the text with new paths. A file that exists only at its saved path keeps that."""
+        return replace_paths(
+            text, self.moves, lambda old, new: os.path.exists(new) or not os.path.exists(old)
+        )
+
+
+@dataclass(frozen=True)
+class Place:
+    """Where a plan is now, and its stored `place` if it has one."""
+
+    folder: Path
+    stored: Mapping[str, str] | None
+
+    def locate(self, sources: Iterable[str], replacement: str = "") -> Relocation:
+        """Find the files of a plan. `sources` are its words that may be absolute paths, or `file.py:Class`.
+
+        `replacement` is the file that the user has named instead of the first of them.
+        """
+        files = [_get_file(source) for source in sources]
+        named = {}
+        if replacement and files[0].is_absolute():
+            named = _compare_folders(files[0].parent, _get_file(replacement).resolve().parent)
+        files = [file for file in files if file.is_absolute()]
+        moves, working = self._follow(self.stored, files) if self.stored else self._guess(files)
+        if named:
+            # The named file decides, unless the current folder is a checkout.
+            moves = {**moves, **named} if working == Path.cwd() else named
+            if working != Path.cwd():
+                saved = self.stored["working_folder"] if self.stored else ""
+                moved = replace_paths(saved, {str(old): str(new) for old, new in named.items()})
+                working = Path(moved) if moved != saved and os.path.isdir(moved) else None
+        found = {str(old): str(new) for old, new in moves.items() if old != new and old.name and new.name}
+        if self.stored and sys.prefix != sys.base_prefix:
+            python = self.stored["python"]
+            if os.path.isabs(python) and not os.path.exists(Relocation(found).apply(python)):
+                found[python] = sys.prefix
+        return Relocation(found, str(working or ""))
+
+    def _follow(
+        self, stored: Mapping[str, str], files: Sequence[Path]
+    ) -> tuple[dict[Path, Path], Path | None]:
+        """Return the moves and the new working folder, which is None if no candidate has any of the files."""
+        saved = Path(stored["working_folder"])
+        for working in (Path.cwd(), (self.folder.resolve() / stored["from_plan"]).resolve(), saved):
+            # A file may be outside the working folder, as `../system.py` is.
+            levels = list(zip((saved, *saved.parents), (working, *working.parents), strict=False))
+            moves = {}
+            for file in files:
+                old, new = next(((old, new) for old, new in levels if old in file.parents), levels[0])
+                is_shared = old != saved and (old == new or not old.name) and working != saved
+                if old in file.parents and not is_shared and os.path.exists(new / file.relative_to(old)):
+                    moves[old] = new
+            if moves and working.is_dir():
+                return {**moves, saved: working}, working
+        return {}, None
+
+    def _guess(self, files: Sequence[Path]) -> tuple[dict[Path, Path], Path | None]:
+        """As `_follow`, for a plan without a place. The longest end of a missing file's path wins."""
+        for file in files:
+            if os.path.exists(file):
+                continue
+            for working in (Path.cwd(), self.folder.resolve().parent):
+                for old in reversed(file.parents):
+                    if old.name and os.path.isfile(working / file.relative_to(old)):
+                        return {old: working}, working
+        return {}, None
+
+
+def keep_class_name(source: str, saved: str) -> str:
+    """Return `file.py:Class` with the class of the saved source, unless it names one itself."""
+    return source + saved.rpartition(".py")[2] if source.endswith(".py") and ".py" in saved else source
+
+
+def _get_file(source: str) -> Path:
+    return Path(re.sub(r"(?<=\.py):\w*$", "", source))
+
+
+def _compare_folders(old: Path, new: Path) -> dict[Path, Path]:
+    """Return the move that explains two paths of a folder: that of the parts before their common end."""
+    while old.name == new.name and old.parent.name and new.parent.name:
+        old, new = old.parent, new.parent
+    return {old: new}
