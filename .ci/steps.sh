@@ -95,9 +95,10 @@ packages() {
 
 # For the tests of `pytest --ci`: a browser, two databases, network namespaces, and the language of the docs' adapters.
 CI_PACKAGES=(chromium=chromium postgresql redis-server iproute2 go=golang-go)
-# They also run some of CPython's own tests, which Debian packages apart.
-python3 -c 'import test.test_select' 2>/dev/null ||
+# They also run some of CPython's own tests, which Debian packages apart. That package serves no other Python.
+if [[ $(python3 -c 'import sys; print(sys.base_prefix)') == /usr ]] && ! python3 -c 'import test.test_select' 2>/dev/null; then
     CI_PACKAGES+=("$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')")
+fi
 
 # -- checks
 

@@ -470,6 +470,11 @@ def test_nothing_tested_is_undecided(program: type[Echo], faults: list[str], rea
     assert run(program, faults=faults, runs=2, allow_vacuous=True)
 
 
+def test_a_disk_error_that_never_strikes_says_what_it_needs() -> None:
+    [doubt] = run(Echo, faults=["disk-error"], runs=1, seconds=1).account.untested
+    assert "needs a write or a sync" in doubt.remedy
+
+
 def test_runs_at_a_limit_are_not_counted_and_can_be_replayed() -> None:
     result = run(SometimesChatty, max_messages=99, allow_vacuous=True).check()
     assert 0 < len(result.undecided) == 10 - result.runs

@@ -37,7 +37,7 @@ from dscheck.simulation.search.failure_doubts import describe_denials, describe_
 from dscheck.simulation.search.series import Parent
 from dscheck.simulation.search.statistics import Statistics
 from dscheck.simulation.search.trial import Runner, Status, Trial
-from dscheck.simulation.settings import NETWORK_FAULTS
+from dscheck.simulation.settings import DISK_ERROR, NETWORK_FAULTS
 from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
@@ -232,6 +232,11 @@ class Tally:
             remedy += (
                 ", or leave it out if the nodes send each other nothing "
                 "(faults spare the messages of clients and services)"
+            )
+        elif get_fault_kind(name) == DISK_ERROR:
+            remedy = (
+                "it is brief, and needs a write or a sync of a file meanwhile: let the nodes sync each write, "
+                f"{remedy}, or leave it out if they store nothing"
             )
         return Doubt(f"the fault {name} never took effect", remedy)
 
