@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from shutil import rmtree
 from tempfile import NamedTemporaryFile
 from time import monotonic
 from typing import Any
@@ -18,6 +19,8 @@ from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
 from dscheck.recording import Run, Server, sleep, step
 from dscheck.recording.steps import list_steps
 from dscheck.recording.workloads.objects import Elements
+from dscheck.simulation.checking import conclude_check
+from dscheck.simulation.search.trial import Trial
 from dscheck.simulation.servers.setup import ServerSetup, SystemWorkloadFactory
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.settings import Settings
@@ -127,7 +130,7 @@ def test_bug_is_shrunk_to_its_step_and_replayed(name: str, tmp_path: Path) -> No
 @pytest.mark.exhaustive
 @supervised
 def test_correct_twin_holds_under_all_steps_and_faults() -> None:
-    faults = ("snapshot:leader", "move", "upgrade:all", "kill", "power", "pause")
+    faults = ("snapshot:leader", "move", "upgrade:all", "kill", "power", "pause", "partition", "disk-error")
     result = simulate(Stepping, *faults, runs=8, seconds=2)
     assert (result.verdict, result.differing) == (Verdict.HOLDS, ()), str(result)
 
@@ -228,11 +231,37 @@ def test_outcome_of_a_real_step(action: Action, verdict: Verdict, text: str, tmp
         (lambda *_: 1 // 0, "the step act failed: .*ZeroDivisionError"),
         (lambda system, _: system.restart([0]), "starts a server on a running node"),
         (lambda system, _: system.servers[0].set_command(["no-such-program"]), "cannot find the program"),
+        (lambda system, _: rmtree(system.folder / "data-0", ignore_errors=True), "step that deletes data-0"),
     ],
 )
 def test_mistake_in_a_step_is_an_error(action: Action, message: str) -> None:
     with pytest.raises(DscheckError, match=message):
         simulate(with_step(action), "act")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("action", "message"),
+    [
+        (lambda *_: 1 // 0, "the step act failed: .*ZeroDivisionError"),
+        (lambda system, _: system.restart([0]), "starts a server that is running"),
+        (
+            lambda system, _: Server(["no-such-program"], system.folder / "log").start(),
+            "cannot start no-such",
+        ),
+    ],
+)
+def test_mistake_in_a_real_step_is_an_error(action: Action, message: str, tmp_path: Path) -> None:
+    with pytest.raises(DscheckError, match=message):
+        record(with_step(action), tmp_path, "act")
+
+
+@pytest.mark.slow
+@supervised
+def test_unfinished_step_is_not_excused_by_the_size_of_its_run() -> None:
+    run = execute(with_step(lambda *_: sleep(10**6)), (10, "act", 0, "n0"))
+    assert run.limit
+    assert not Trial(run, conclude_check(run, None), None).is_too_large
 
 
 @pytest.mark.slow

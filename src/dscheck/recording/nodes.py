@@ -31,7 +31,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, wait
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import copy_context
 from random import Random
 from threading import TIMEOUT_MAX, Thread
@@ -47,6 +47,7 @@ from dscheck.harness.run import Harness
 from dscheck.histories.capture.recorder import Recorder
 from dscheck.histories.history import NodeFailure
 from dscheck.recording import faults
+from dscheck.recording.clients import format_error
 from dscheck.recording.command_faults import CommandFault, HealError
 from dscheck.recording.health import NodeMonitor, count_nodes, is_healthy, list_silent_nodes, name_nodes
 from dscheck.recording.processes import NotReadyError, get_start_timeout
@@ -60,7 +61,8 @@ _ROUND_INTERVAL: Final = SECOND // 2
 class RealNodes(Nodes):
     """The nodes of a started `System`.
 
-    `report` shows a message to the user. `timeout` is the time to recover, in seconds.
+    `report` shows a message to the user. `timeout` is the time to recover, in seconds. `session_errors` are
+    the exceptions by which the system's client reports a failed request.
     """
 
     def __init__(
@@ -70,8 +72,10 @@ class RealNodes(Nodes):
         report: Callable[[str], None],
         recorder: Recorder,
         timeout: float,
+        session_errors: tuple[type[BaseException], ...],
     ) -> None:
         self._system, self._report, self._recorder, self._timeout = system, report, recorder, timeout
+        self._session_errors = session_errors
         self._commands = {command.name: command for command in commands}
         self._own_steps = set(list_variants(list_steps(type(system)))).difference(self._commands)
         self._monitor = NodeMonitor(system)
@@ -190,9 +194,7 @@ class RealNodes(Nodes):
 
         def run() -> None:
             try:
-                with closing(system.session()) as session:
-                    errors = session.errors
-                call_step(system, fault, nodes, errors)
+                call_step(system, fault, nodes, self._session_errors)
             except BaseException as error:
                 outcome.set_exception(error)
             else:
@@ -205,8 +207,10 @@ class RealNodes(Nodes):
             problem = f"it was still running after {format_duration(limit)}"
         elif isinstance(error := outcome.exception(), NotReadyError):
             problem = error.problem
-        elif error:
+        elif isinstance(error, DscheckError):
             raise error
+        elif error:
+            raise DscheckError(f"the step {fault.kind} failed: {format_error(error)}") from error
         if problem:
             self.interruption, self.is_healed = explain_unfinished(fault, problem), False
         elif fault.error:

@@ -119,8 +119,13 @@ class Server:
                 raise DscheckError("a step starts a server that is running: stop it first, or raise NoEffect")
             if self.processes:  # it has outlived `expect_exit`
                 self.kill()
-        with self._launch():
-            self._should_run, self._start_failure = True, ""
+        try:
+            with self._launch():
+                self._should_run, self._start_failure = True, ""
+        except OSError as error:
+            if _in_step.get():  # there it would be taken for a failed request
+                raise DscheckError(f"a step cannot start {self._command[0]}: {error}") from error
+            raise
 
     def is_started(self) -> bool:
         """Return whether it was started, and has not been stopped on purpose since."""
@@ -213,6 +218,9 @@ class Server:
 
     def expect_exit(self) -> None:
         """Count it as stopped, so that its exit is no failure. Call this before a request that ends it."""
+        self._expect_exit()
+
+    def _expect_exit(self) -> None:  # a user's older subclass may have another use for the public name
         self.describe_failure()  # stores an earlier exit in `_crash`, so that it is still reported
         self._should_run = False
 
@@ -259,7 +267,7 @@ class Server:
 
     def stop(self, by: signal.Signals = signal.SIGTERM) -> None:
         """Shut the server down gracefully with the signal `by`, and kill it if that takes too long."""
-        self.expect_exit()
+        self._expect_exit()
         if self._supervisor is not None and (processes := self.processes):
             self._send(signal.SIGCONT, processes)  # a paused process could not handle the signal
             # Signal only the main process. If the command has started a daemon and exited, the main process
@@ -278,7 +286,7 @@ class Server:
 
     def kill(self) -> None:
         """Kill all of its processes with SIGKILL, to simulate a crash."""
-        self.expect_exit()
+        self._expect_exit()
         if self._supervisor is not None:
             # Suspending them first ensures that none forks a process that the list lacks.
             self._send(signal.SIGKILL, self._freeze())

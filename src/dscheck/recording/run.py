@@ -281,7 +281,7 @@ class Run:
         header = build_header(database, self.workload, has_faults=bool(self.faults))
         recorder = recorder_class(history, no_effect=NoEffect, **build_initial_header(header))
         timeout, clock = self.recovery_timeout or _RECOVERY_TIMEOUT_SECONDS, RealClock()
-        nodes = RealNodes(database, self._commands, report, recorder, timeout)
+        nodes = RealNodes(database, self._commands, report, recorder, timeout, session.errors)
         load = RealLoad(
             database,
             self.workload,

@@ -154,7 +154,7 @@ class Trial:
         """
         if self.status != "undecided" or self.run.recovery_doubts:
             return False
-        return self.run.limit is None or self.run.limit.kind != "time"
+        return self.run.limit is None or self.run.limit.kind in ("messages", "output")
 
     @property
     def doubt(self) -> Doubt | None:

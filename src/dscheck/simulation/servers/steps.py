@@ -6,9 +6,15 @@ step at a time: a step that is due during another is skipped.
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Callable
-from typing import Final
+from contextvars import ContextVar
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
 
+from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
 from dscheck.harness.environment import Fault
 from dscheck.harness.plan import SECOND
@@ -21,6 +27,10 @@ from dscheck.simulation.trace import Limit, RunEnded
 from dscheck.simulation.workloads import locate_errors
 
 _SKIPPED: Final = "skipped, since another step was running"
+_DELETIONS: Final = ("shutil.rmtree", "os.remove", "os.rmdir")
+"""Python's audit events whose first argument is a path to delete."""
+_step_folder: Final[ContextVar[Path | None]] = ContextVar("step_folder", default=None)
+"""The system's folder, in the task of a step."""
 
 
 class StepRunner:
@@ -41,6 +51,8 @@ class StepRunner:
         nodes = list(map(settings.node_names.index, fault.nodes))
 
         def run() -> None:
+            _refuse_deletions()
+            _step_folder.set(self._system.folder)
             try:
                 with locate_errors(f"step {fault.kind}"), limit_starts(settings.init_timeout / SECOND):
                     call_step(self._system, fault, nodes, self._session_errors)
@@ -61,3 +73,23 @@ class StepRunner:
         if self._world.running_step is fault:
             problem = f"it was still running after {format_duration(limit / SECOND)}"
             raise RunEnded(Limit("steps", explain_unfinished(fault, problem)))
+
+
+@cache
+def _refuse_deletions() -> None:
+    """Keep steps from deleting a node's data, which they cannot reach: each node has a copy of the folder.
+
+    A server that found its old data again could fail, although it is correct. Python cannot remove an audit
+    hook, so one is installed for all runs.
+    """
+
+    def check(event: str, arguments: tuple[Any, ...]) -> None:
+        if event in _DELETIONS and (folder := _step_folder.get()):
+            path = Path(os.fsdecode(arguments[0]))
+            if path.is_relative_to(folder):
+                raise DscheckError(
+                    f"cannot simulate a step that deletes {path.relative_to(folder)}: each node has its own "
+                    "copy of the folder, so name a new path with `set_command` instead"
+                )
+
+    sys.addaudithook(check)
