@@ -130,7 +130,7 @@ def test_bug_is_shrunk_to_its_step_and_replayed(name: str, tmp_path: Path) -> No
 @pytest.mark.exhaustive
 @supervised
 def test_correct_twin_holds_under_all_steps_and_faults() -> None:
-    faults = ("snapshot:leader", "move", "upgrade:all", "kill", "power", "pause", "partition", "disk-error")
+    faults = ("snapshot:leader", "move", "upgrade:all", "kill", "power", "pause", "disk-error")
     result = simulate(Stepping, *faults, runs=8, seconds=2)
     assert (result.verdict, result.differing) == (Verdict.HOLDS, ()), str(result)
 

@@ -30,6 +30,7 @@ from dscheck.recording.systems.system import NoEffect, System
 
 _MARK: Final = "dscheck_step"
 """The attribute by which a step's function is recognised."""
+_FAILED_REQUESTS: Final = (ConnectionError, TimeoutError)
 _Method = TypeVar("_Method", bound=Callable[[Any, int], object])
 
 
@@ -99,7 +100,7 @@ def call_step(
     `NoEffect` skips a node. After a failed request, the remaining nodes are left alone, as an operator would.
     Any other exception is passed on.
     """
-    expected_errors: tuple[type[BaseException], ...] = (ConnectionError, TimeoutError, *session_errors)
+    expected_errors: tuple[type[BaseException], ...] = (NoEffect, *_FAILED_REQUESTS, *session_errors)
     has_returned = False
     fault.has_struck = True  # so it stays if a violation ends the run during the step
     for node in nodes:
@@ -108,7 +109,7 @@ def call_step(
                 getattr(system, fault.kind)(system._get_step_argument(node))
         except DscheckError:
             raise
-        except (NoEffect, *expected_errors) as error:
+        except expected_errors as error:
             raise_if_invalid(error)
             fault.error = shorten(" ".join(str(error).split()) or type(error).__name__, 200)
             if not isinstance(error, NoEffect):
