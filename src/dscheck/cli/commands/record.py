@@ -72,6 +72,14 @@ _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names",
 _UNCHECKED: Final = {"verify": False, "strict": False, "output_json": False, "output_junit": False}
 """The case in which the history is not checked: each of these options would imply a check."""
 
+
+class _FaultChoice(click.Choice):  # type: ignore[type-arg]
+    """Offers the built-in faults for completion. Any other name may be a step, and is checked later."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        return value
+
+
 _OPTIONS: Final = (
     _system_option(
         "--isolation",
@@ -116,6 +124,7 @@ _OPTIONS: Final = (
         "faults",
         metavar="FAULT",
         multiple=True,
+        type=_FaultChoice([*FAULTS, *_ONLY_SIMULATED_FAULTS]),
         help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}. "
         f"With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}. "
         "Or a method of your system that is marked with @step.",
