@@ -235,8 +235,8 @@ class Tally:
             )
         elif get_fault_kind(name) == DISK_ERROR:
             remedy = (
-                "it is brief, and needs a write or a sync of a file meanwhile: let the nodes sync each write, "
-                f"{remedy}, or leave it out if they store nothing"
+                "it is brief, and needs a write or a sync of a file meanwhile: let the nodes sync each "
+                f"write, {remedy}, or leave it out if they store nothing"
             )
         return Doubt(f"the fault {name} never took effect", remedy)
 
