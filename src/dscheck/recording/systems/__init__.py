@@ -7,6 +7,7 @@ cases. The built-in systems are in `databases/`, `key_value/`, `brokers/` and `s
     urls, connecting              reach a user's server, which is given by a URL
     command_system, node          start the nodes of a user's class
     library_session, call_thread  call a user's client library
+    lost_reply                    finds out whether that library repeats requests
     interfaces                    the methods of a session that each workload needs
     findings, invalid             errors that end a run: the system's fault, and the request's
 """

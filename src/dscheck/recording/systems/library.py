@@ -14,13 +14,16 @@ from dscheck.recording.systems.command_system import CommandSystem
 from dscheck.recording.systems.interfaces import INTERFACES
 from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
+from dscheck.recording.systems.lost_reply import MARKED_VALUE, LostReplyProxy
 from dscheck.recording.systems.node import CLIENT_PORT, Node, create_node
 from dscheck.recording.systems.system import NoEffect, NotLeader, open_connection
 
 _RETRY_SECONDS: Final = 0.1
 """The pause after a failed attempt during the start."""
-_SPARE_KEY: Final = 999_998
-"""This register and the next are used to check the class. No workload reaches them."""
+_SPARE_KEY: Final = 999_997
+"""This register and the next two are used to check the class. No workload reaches them."""
+_OUTCOMES: Final = (NoEffect, UnknownOutcomeError)
+"""What a session raises for a call that has not succeeded."""
 
 _Attempt = Callable[[LibrarySession], str | None]
 """A request during the start. It returns what is still wrong, or None if it has succeeded."""
@@ -67,6 +70,8 @@ class LibrarySystem(CommandSystem):
     redelivery_seconds: ClassVar[float] = 5.0
     """The time within which a queue delivers a job again if its client has disconnected."""
     levels: ClassVar = {"default": ""}
+    retries_safely: ClassVar[bool] = False
+    """Whether the server recognises a write that the library repeats, and applies it only once."""
     initial_size: ClassVar[int | None] = None
     """The number of nodes that start at first, if a `step` starts the others; by default all."""
     _simulated_driver = ""  # it never matches `driver`, so a simulation uses the client program
@@ -190,28 +195,29 @@ class LibrarySystem(CommandSystem):
         with closing(self.session(node)) as session:
             try:
                 return attempt(session)
-            except (NoEffect, UnknownOutcomeError) as error:
+            except _OUTCOMES as error:
                 raise_if_invalid(error)
                 return " ".join(str(error).split()) or type(error).__name__
 
-    def _repeat(self, nodes: Sequence[int], goal: str, attempt: _Attempt) -> None:
-        """Repeat an attempt until it succeeds at one of these nodes. Raises DscheckError on timeout."""
-        problems: dict[int, str] = {}
+    def _repeat(self, nodes: Sequence[int], goal: str, attempt: _Attempt) -> int:
+        """Repeat an attempt until it succeeds at one of these nodes, and return that. Raises DscheckError."""
+        problems: dict[int, str | None] = {}
 
         def succeeds() -> bool:
             for node in nodes:
-                if (problem := self._try(node, attempt)) is None:
+                problems[node] = self._try(node, attempt)
+                if problems[node] is None:
                     return True
-                problems[node] = problem
             sleep(_RETRY_SECONDS)
             return False
 
         try:
             self.servers[nodes[0]].wait_until(succeeds, goal)
         except DscheckError as error:
-            for problem in dict.fromkeys(problems.values()):
+            for problem in dict.fromkeys(filter(None, problems.values())):
                 error.args = (f"{error.args[0]}\nthe last attempt: {problem:.500}", *error.args[1:])
             raise
+        return next(node for node, problem in problems.items() if problem is None)
 
     def _probe(self, session: LibrarySession) -> None:
         """Make a request that changes nothing. A queue has none, so its client only connects."""
@@ -256,12 +262,39 @@ class LibrarySystem(CommandSystem):
             return f"`cas` returned False although the value was {old}. Does it compare a number with bytes?"
 
         self._repeat(members, "a read to succeed", is_absent)
-        self._repeat(members, "a write to succeed", lambda session: session.write(first, 1))
+        writer = self._repeat(members, "a write to succeed", lambda session: session.write(first, 1))
+        if self._has_client_port and not self.retries_safely:
+            self._check_lost_reply(self._reached[writer])
         for node in members:
             self._repeat([node], f"node {node + 1} to show a write", is_visible)
         if hasattr(self, "cas"):
             self._repeat(members, "a `cas` to succeed", partial(swaps, first, 1))
             self._repeat(members, "a `cas` of an absent key to succeed", partial(swaps, second, None))
+
+    def _check_lost_reply(self, node: Node) -> None:
+        """Raise DscheckError if a write whose reply is lost is sent again, or counts as successful."""
+        has_returned = False
+        with closing(LostReplyProxy((node.host, node.port))) as proxy:
+
+            def find_port(purpose: str) -> int:
+                return proxy.port if purpose == CLIENT_PORT else node.port_for(purpose)
+
+            proxied = create_node(node, proxy.host, node.folder, find_port)
+            # The client may not work through a proxy at all, which shows nothing.
+            with closing(LibrarySession(self, proxied)) as session, suppress(*_OUTCOMES, DscheckError):
+                session.write(_SPARE_KEY + 2, MARKED_VALUE)
+                has_returned = proxy.has_request.wait(_RETRY_SECONDS)
+        if proxy.is_repeated:
+            raise DscheckError(
+                f"the client of {self.name} sends a write again if its reply is lost, so the write may take "
+                "effect twice: turn off the library's retries in `connect`. If the server applies such a write "
+                "only once, set `retries_safely = True`"
+            )
+        if has_returned:
+            raise DscheckError(
+                f"`write` of {self.name} returned although its reply was lost: make it wait for the reply, "
+                "without retries, and let it raise the library's exception"
+            )
 
     def _get_step_argument(self, index: int) -> Node:
         return self.nodes[index]
