@@ -138,6 +138,7 @@ nav:
           - how-to/record-cluster.md
           - how-to/record-s3.md
           - how-to/record-your-own.md
+          - how-to/record-json-lines.md
           - how-to/record-any-protocol.md
       - Implementations:
           - how-to/follow.md

@@ -42,7 +42,7 @@ SLOW = {
     *("record-workload", "record-any-protocol", "system-classes"),
     *("continuous-integration", "shared-code", "engine", "long-searches", "lemmas", "large-models"),
     *("sweep", "slow-models", "model-checks", "client-operations"),
-    *("record", "record-your-own", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
+    *("record", "record-json-lines", "beside-elle", "symbolic", "command-line", "first-model", "traces"),
     *("conform", "generate-histories", "shared-objects", "stories"),
     *("first-log", "first-adapter", "follow", "mutate", "first-simulation"),
     *("symmetry", "any-log", "properties", "random-walks", "views", "index", "notation"),
@@ -51,7 +51,7 @@ SLOW = {
 
 def make_case(document: Path):
     marks = [pytest.mark.slow] if document.stem in SLOW else []
-    if document.stem == "first-server":
+    if document.stem in ("first-server", "record-your-own"):
         marks = [pytest.mark.exhaustive]
     return pytest.param(document, id=str(document.relative_to(ROOT)), marks=marks)
 
@@ -63,6 +63,10 @@ def test_examples_are_true(
     if re.search(r"\$ dscheck (simulate |record .*--simulate)", document.read_text("utf-8")):
         request.getfixturevalue("needs_supervisor")
         monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)  # for `python3`
+    if "\nimport redis\n" in document.read_text("utf-8"):
+        pytest.importorskip("redis")
+        if shutil.which("redis-server") is None:
+            pytest.skip("Redis is not installed")
     if "$ go " in document.read_text("utf-8"):
         monkeypatch.setenv("PATH", f"{os.environ['PATH']}{os.pathsep}/usr/local/go/bin")
         if shutil.which("go") is None:
