@@ -124,6 +124,10 @@ class LibrarySystem(CommandSystem):
             raise DscheckError(f"{type(self).__name__} has no calls: define `read` and `write`, for example")
         self._ports: dict[str, list[int]] = {}
         """For each purpose, the port at which each node listens."""
+        self._named_ports: set[tuple[int, str]] = set()
+        """The (node, purpose) of the ports that were looked up since the last command began."""
+        self._listeners: set[int] = set()
+        """The nodes whose `port` a command has used. The others have a fixed port, or serve no clients."""
         self._consumers: dict[LibrarySession, None] = {}
         """The open sessions that have used the queue, as an ordered set."""
         if not hasattr(self, "is_leader") and type(self).leader is LibrarySystem.leader:
@@ -149,6 +153,7 @@ class LibrarySystem(CommandSystem):
         def find_port(node: int, purpose: str) -> int:
             if purpose not in self._ports:
                 self._ports[purpose] = self._allocate_ports()
+            self._named_ports.add((node, purpose))
             port = self._ports[purpose][node]
             return self.network.hosts[node].reached_at(port) if is_reached else port
 
@@ -162,8 +167,9 @@ class LibrarySystem(CommandSystem):
         for node in nodes:
             node.folder.mkdir()
         for node in nodes:
+            self._named_ports.clear()
             self._add_server(self.command(node), self.environment(node))
-            self._has_client_port = CLIENT_PORT in self._ports
+            self._listeners |= {other for other, purpose in self._named_ports if purpose == CLIENT_PORT}
             if node >= count:
                 continue
             try:
@@ -182,7 +188,7 @@ class LibrarySystem(CommandSystem):
             self.servers[node].wait_until(partial(self._is_listening, node), goal)
 
     def _is_listening(self, node: int) -> bool:
-        if not self._has_client_port:  # the command has a port of its own choice
+        if node not in self._listeners:
             return True
         host = self.network.hosts[node]
         with suppress(NoEffect):
@@ -263,7 +269,7 @@ class LibrarySystem(CommandSystem):
 
         self._repeat(members, "a read to succeed", is_absent)
         writer = self._repeat(members, "a write to succeed", lambda session: session.write(first, 1))
-        if self._has_client_port and not self.retries_safely:
+        if writer in self._listeners and not self.retries_safely:
             self._check_lost_reply(self._reached[writer])
         for node in members:
             self._repeat([node], f"node {node + 1} to show a write", is_visible)
@@ -287,8 +293,8 @@ class LibrarySystem(CommandSystem):
         if proxy.is_repeated:
             raise DscheckError(
                 f"the client of {self.name} sends a write again if its reply is lost, so the write may take "
-                "effect twice: turn off the library's retries in `connect`. If the server applies such a write "
-                "only once, set `retries_safely = True`"
+                "effect twice: turn off the library's retries in `connect`. If the server applies such a "
+                "write only once, set `retries_safely = True`"
             )
         if has_returned:
             raise DscheckError(
