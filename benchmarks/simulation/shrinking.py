@@ -24,8 +24,16 @@ class NodeRegisters(JsonLinesSystem):
 
 CASES: Final[Mapping[str, Mapping[str, Any]]] = {
     "node-kill": {"system": NodeRegisters, "faults": ["kill"]},
+    "node-three": {"system": NodeRegisters, "nodes": 3, "faults": ["power", "pause"], "seed": 1},
     "redis-failover": {"system": "redis", "nodes": 2, "faults": ["failover"]},
     "redis-set": {"system": "redis", "nodes": 2, "workload": "set", "faults": ["failover", "pause"]},
+    "redis-counter": {"system": "redis", "nodes": 2, "workload": "counter", "faults": ["failover"]},
+    "redis-queue": {
+        "system": "redis",
+        "workload": "queue",
+        "faults": ["kill", "pause"],
+        "server_settings": {"appendonly": "no"},
+    },
     "memcached-kill": {"system": "memcached", "faults": ["kill", "pause"]},
     "etcd-stale": {
         "system": "etcd",

@@ -99,6 +99,15 @@ def test_files_are_found_from_the_current_folder_or_from_the_plan(
     assert relocation.apply(source) == f"{tmp_path / expected}:Class"
 
 
+def test_another_project_with_a_file_of_the_same_name_is_no_checkout(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_files(tmp_path, dict.fromkeys(["db/venv/python", "db/node.py", "other/venv/python"], ""))
+    place = Place(tmp_path / "db/run", describe_place(tmp_path / "db/run", str(tmp_path / "db"))["place"])
+    monkeypatch.chdir("other")
+    assert not place.locate([f"{tmp_path}/db/venv/python", f"{tmp_path}/db/node.py"]).moves
+
+
 def test_a_missing_python_environment_becomes_the_current_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "base_prefix", "/another")
     place = Place(Path("run"), {"working_folder": "/absent/db", "from_plan": "..", "python": "/absent/venv"})

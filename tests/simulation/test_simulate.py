@@ -350,6 +350,13 @@ def test_shrinking_is_bounded_and_claims_only_what_it_tested(limit: int) -> None
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("program", "fault"), [(SendsOnce, "pause"), (ExitsOnRestart, "kill")])
+def test_ten_runs_shrink_a_plan_to_a_few_steps(program: type[Echo], fault: str) -> None:
+    failure = run(program, faults=["partition", fault], seconds=6, shrink=10).failure
+    assert (failure.original_steps > 60, len(failure.plan.steps) <= 2) == (True, True)
+
+
+@pytest.mark.slow
 def test_shrinking_keeps_time_to_test_which_faults_are_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     executions: list[object] = []
 

@@ -6,9 +6,9 @@ the run. A *move* maps a folder of that time to the one that now has its files:
 >>> replace_paths("/ci/db/system.py:Db /ci/db2/log", {"/ci/db": "/laptop/db"})
 '/laptop/db/system.py:Db /ci/db2/log'
 
-The working folder has moved to the first of these that has one of the plan's files at the same relative path:
-the current folder; the one that lies relative to the plan as it did before; and itself. The plans of release
-0.4.0 have no place, so a file that is missing is looked for by the end of its path.
+The working folder has moved to the first of these that has the most of the plan's files at the same relative
+paths: the current folder; the one that lies relative to the plan as it did before; and itself. The plans of
+release 0.4.0 have no place, so a file that is missing is looked for by the end of its path.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
@@ -82,13 +82,10 @@ class Place:
             named = _compare_folders(files[0].parent, _get_file(replacement).resolve().parent)
         files = [file for file in files if file.is_absolute()]
         moves, working = self._follow(self.stored, files) if self.stored else self._guess(files)
-        if named:
-            # The named file decides, unless the current folder is a checkout.
-            moves = {**moves, **named} if working == Path.cwd() else named
-            if working != Path.cwd():
-                saved = self.stored["working_folder"] if self.stored else ""
-                moved = replace_paths(saved, {str(old): str(new) for old, new in named.items()})
-                working = Path(moved) if moved != saved and os.path.isdir(moved) else None
+        if named and working == Path.cwd():
+            moves |= named
+        elif named:  # the current folder is no checkout, so the named file alone decides
+            moves, working = named, self._move_working_folder(named)
         found = {str(old): str(new) for old, new in moves.items() if old != new and old.name and new.name}
         if self.stored and sys.prefix != sys.base_prefix:
             python = self.stored["python"]
@@ -96,23 +93,20 @@ class Place:
                 found[python] = sys.prefix
         return Relocation(found, str(working or ""))
 
+    def _move_working_folder(self, moves: Mapping[Path, Path]) -> Path | None:
+        saved = Path(self.stored["working_folder"] if self.stored else "")
+        moved = (new / saved.relative_to(old) for old, new in moves.items() if saved.is_relative_to(old))
+        return next(filter(os.path.isdir, moved), None)
+
     def _follow(
         self, stored: Mapping[str, str], files: Sequence[Path]
     ) -> tuple[dict[Path, Path], Path | None]:
         """Return the moves and the new working folder, which is None if no candidate has any of the files."""
         saved = Path(stored["working_folder"])
-        for working in (Path.cwd(), (self.folder.resolve() / stored["from_plan"]).resolve(), saved):
-            # A file may be outside the working folder, as `../system.py` is.
-            levels = list(zip((saved, *saved.parents), (working, *working.parents), strict=False))
-            moves = {}
-            for file in files:
-                old, new = next(((old, new) for old, new in levels if old in file.parents), levels[0])
-                is_shared = old != saved and (old == new or not old.name) and working != saved
-                if old in file.parents and not is_shared and os.path.exists(new / file.relative_to(old)):
-                    moves[old] = new
-            if moves and working.is_dir():
-                return {**moves, saved: working}, working
-        return {}, None
+        candidates = Path.cwd(), Path(os.path.realpath(self.folder / stored["from_plan"])), saved
+        matches = {one: list(_match_files(files, saved, one)) for one in candidates if os.path.isdir(one)}
+        working = max(matches, key=lambda candidate: len(matches[candidate]))
+        return ({**dict(matches[working]), saved: working}, working) if matches[working] else ({}, None)
 
     def _guess(self, files: Sequence[Path]) -> tuple[dict[Path, Path], Path | None]:
         """As `_follow`, for a plan without a place. The longest end of a missing file's path wins."""
@@ -129,6 +123,19 @@ class Place:
 def keep_class_name(source: str, saved: str) -> str:
     """Return `file.py:Class` with the class of the saved source, unless it names one itself."""
     return source + saved.rpartition(".py")[2] if source.endswith(".py") and ".py" in saved else source
+
+
+def _match_files(files: Iterable[Path], saved: Path, working: Path) -> Iterator[tuple[Path, Path]]:
+    """Yield a move for each file that exists relative to `working` as it did to `saved`.
+
+    A file may be outside those folders, as `../system.py` is. One that shares only the root with them, such
+    as `/usr/bin/python3`, is not the user's.
+    """
+    levels = list(zip((saved, *saved.parents), (working, *working.parents), strict=False))
+    for file in files:
+        level = next(((old, new) for old, new in levels if old.name and old in file.parents), None)
+        if level and os.path.exists(level[1] / file.relative_to(level[0])):
+            yield level
 
 
 def _get_file(source: str) -> Path:
