@@ -21,6 +21,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -133,7 +134,7 @@ class Server:
 
     def set_command(self, command: Sequence[str | Path]) -> None:
         """Replace the command for all later starts, including those after faults, as an upgrade does."""
-        self._command = [str(part) for part in command]
+        self._command = split_command(command)
 
     def run(self, seconds: float) -> int | None:
         """Run the command to completion. Return its exit status, or None if it was killed after `seconds`."""
@@ -296,6 +297,11 @@ class Server:
                 self._host.clock.clean_up_after(self._pid)
 
 
+def split_command(command: str | Sequence[object]) -> list[str]:
+    """Return the words of a command. A text is split as by a shell."""
+    return shlex.split(command) if isinstance(command, str) else [str(word) for word in command]
+
+
 def get_start_timeout() -> float:
     """Return the time limit for a server to start, in seconds."""
     return _start_timeout.get() or _TIMEOUT_SECONDS
@@ -406,6 +412,7 @@ def build_java_command(*jars: Path) -> list[str | Path]:
 
 def run_setup_command(command: Sequence[str | Path], user: str | None = None) -> None:
     """Run a command such as `initdb` to completion. Raises DscheckError if it fails or times out."""
+    command = split_command(command)
     name = Path(command[0]).name
     with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
         status = Server(command, Path(log.name), user).run(get_start_timeout())

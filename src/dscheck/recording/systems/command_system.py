@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import shlex
 from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 
-from dscheck.recording.processes import Server, find_free_port
+from dscheck.recording.processes import Server, find_free_port, split_command
 from dscheck.recording.steps import list_absent_nodes
 from dscheck.recording.systems.system import System
 
@@ -43,8 +42,7 @@ class CommandSystem(System):
     def _add_server(
         self, command: str | Sequence[object], environment: Mapping[str, object] | None = None
     ) -> None:
-        """Create the server of the next node, without starting it. A text is split as by a shell."""
+        """Create the server of the next node, without starting it."""
         node = len(self.servers)
-        words = shlex.split(command) if isinstance(command, str) else [str(word) for word in command]
         log, host = self.folder / f"node-{node + 1}.log", self.network.hosts[node]
-        self.servers.append(Server(words, log, host=host, settings=environment))
+        self.servers.append(Server(split_command(command), log, host=host, settings=environment))

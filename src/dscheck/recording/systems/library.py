@@ -6,6 +6,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import partial
+from itertools import repeat
 from typing import Any, ClassVar, Final
 
 from dscheck.common.errors import DscheckError
@@ -19,7 +20,9 @@ from dscheck.recording.systems.node import CLIENT_PORT, Node, create_node
 from dscheck.recording.systems.system import NoEffect, NotLeader, open_connection
 
 _RETRY_SECONDS: Final = 0.1
-"""The pause after a failed attempt during the start."""
+_QUICK_RETRIES: Final = 20
+_MAX_RETRY_SECONDS: Final = 0.5
+"""The pause after a failed attempt during the start is short at first, and then long."""
 _SPARE_KEY: Final = 999_997
 """This register and the next two are used to check the class. No workload reaches them."""
 _OUTCOMES: Final = (NoEffect, UnknownOutcomeError)
@@ -208,21 +211,23 @@ class LibrarySystem(CommandSystem):
     def _repeat(self, nodes: Sequence[int], goal: str, attempt: _Attempt) -> int:
         """Repeat an attempt until it succeeds at one of these nodes, and return that. Raises DscheckError."""
         problems: dict[int, str | None] = {}
+        pauses = repeat(_RETRY_SECONDS, _QUICK_RETRIES)
 
         def succeeds() -> bool:
             for node in nodes:
                 problems[node] = self._try(node, attempt)
                 if problems[node] is None:
                     return True
-            sleep(_RETRY_SECONDS)
+            sleep(next(pauses, _MAX_RETRY_SECONDS))
             return False
 
         try:
             self.servers[nodes[0]].wait_until(succeeds, goal)
         except DscheckError as error:
-            for problem in dict.fromkeys(filter(None, problems.values())):
-                error.args = (f"{error.args[0]}\nthe last attempt: {problem:.500}", *error.args[1:])
-            raise
+            if not (distinct := dict.fromkeys(filter(None, problems.values()))):
+                raise
+            lines = (f"the last attempt: {problem:.500}" for problem in distinct)
+            raise DscheckError("\n".join([str(error), *lines])) from error
         return next(node for node, problem in problems.items() if problem is None)
 
     def _probe(self, session: LibrarySession) -> None:
@@ -299,7 +304,8 @@ class LibrarySystem(CommandSystem):
         if has_returned:
             raise DscheckError(
                 f"`write` of {self.name} returned although its reply was lost: make it wait for the reply, "
-                "without retries, and let it raise the library's exception"
+                "without retries, and let it raise the library's exception. If other nodes have confirmed "
+                "the write, set `retries_safely = True`"
             )
 
     def _get_step_argument(self, index: int) -> Node:
