@@ -16,7 +16,7 @@ import pytest
 from command import dscheck
 from dscheck import Verdict, verify
 from dscheck.common.errors import DscheckError
-from dscheck.recording import LibrarySystem, NoEffect, Run, load_workload_class
+from dscheck.recording import LibrarySystem, NoEffect, Run, faults, load_workload_class
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
 from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
@@ -207,6 +207,15 @@ def test_nodes_join_in_order_and_setup_is_repeated_until_it_succeeds() -> None:
     with system.started() as started:
         assert started.leader() == 0
     assert events == ["n0 of 1", "n1 of 2", "setup", "setup"]
+
+
+@pytest.mark.slow
+def test_a_restarted_node_whose_reads_fail_has_not_crashed() -> None:
+    with define(Store, sizes=range(2, 3)).started() as system:
+        with faults._kill(system, [1]):  # after which it is no member
+            pass
+        assert not system.answers(1)
+        assert not system.servers[1].describe_failure()
 
 
 @pytest.mark.slow

@@ -55,7 +55,7 @@ def _kill(system: System, nodes: Sequence[int]) -> Iterator[None]:
     for node in nodes:
         system.servers[node].kill()
     yield
-    system.restart(nodes)
+    system._restart_after_fault(nodes)
 
 
 @contextmanager
@@ -64,7 +64,7 @@ def _shut_down(system: System, nodes: Sequence[int]) -> Iterator[None]:
     for node in nodes:
         system.servers[node].stop(system.stop_signal)
     yield
-    system.restart(nodes)
+    system._restart_after_fault(nodes)
 
 
 @contextmanager

@@ -226,8 +226,8 @@ class LibrarySystem(CommandSystem):
         except DscheckError as error:
             if not (distinct := dict.fromkeys(filter(None, problems.values()))):
                 raise
-            lines = (f"the last attempt: {problem:.500}" for problem in distinct)
-            raise DscheckError("\n".join([str(error), *lines])) from error
+            last = "; ".join(f"{problem:.500}" for problem in distinct)
+            raise DscheckError(f"{error}. The client's last error: {last}") from error
         return next(node for node, problem in problems.items() if problem is None)
 
     def _probe(self, session: LibrarySession) -> None:
@@ -307,6 +307,15 @@ class LibrarySystem(CommandSystem):
                 "without retries, and let it raise the library's exception. If other nodes have confirmed "
                 "the write, set `retries_safely = True`"
             )
+
+    def _restart_after_fault(self, nodes: Sequence[int]) -> None:
+        """Wait only until the nodes listen. A read may fail because of other nodes, which shows no crash."""
+        if type(self).restart is not LibrarySystem.restart:
+            self.restart(nodes)
+            return
+        for node in nodes:
+            self.servers[node].start()
+        self._wait_for_ports([self.nodes[node] for node in nodes])
 
     def _get_step_argument(self, index: int) -> Node:
         return self.nodes[index]

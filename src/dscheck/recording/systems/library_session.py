@@ -129,7 +129,7 @@ class LibrarySession(Consumer):
         )
         absent = " If it means that the key is absent, catch it and return None." if name == "read" else ""
         return DscheckError(
-            f"`{name}` raised an exception that is not in `errors`: {format_error(error)}\n"
+            f"`{name}` raised an exception that is not in `errors`: {format_error(error)}. "
             f"If a failed request can cause it, add {suggestion} to `errors`.{absent}"
         )
 

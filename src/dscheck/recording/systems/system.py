@@ -380,6 +380,10 @@ class System(ABC, metaclass=aliases.Overridable):
         for node in nodes:
             self.servers[node].wait_until(partial(self.answers, node), f"node {node + 1} to respond")
 
+    def _restart_after_fault(self, nodes: Sequence[int]) -> None:
+        """Like `restart`. An error counts as a failure of the node."""
+        self.restart(nodes)
+
     def stop(self) -> None:
         """Kill the servers that dscheck started. Their data is discarded."""
         for server in self.servers:
