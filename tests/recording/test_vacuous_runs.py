@@ -38,6 +38,7 @@ FUNCTIONS = {
     "set": ("read", "add"),
     "sorted-set": ("zincrby", "zrange", "zrem"),
     "cas": ("read", "write", "cas"),
+    "read-write": ("read", "write"),
     "read-your-writes": ("read", "write"),
     "lock": ("acquire", "release"),
     "lease": ("acquire", "give_back"),

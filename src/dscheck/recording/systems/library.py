@@ -104,7 +104,7 @@ class LibrarySystem(CommandSystem):
             if is_written and base not in LibrarySystem.__mro__:
                 return
         setattr(cls, name, value)
-        cls._derived = {*vars(cls).get("_derived", ()), name}  # type: ignore[attr-defined]
+        cls._derived = {*vars(cls).get("_derived", ()), name}
 
     @abstractmethod
     def command(self, node: Node) -> str | Sequence[object]:

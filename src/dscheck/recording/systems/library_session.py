@@ -39,8 +39,8 @@ class LibrarySession(Consumer):
 
     def __init__(self, system: LibrarySystem, node: Node) -> None:
         self._system, self._node = system, node
-        listed = system.errors if isinstance(system.errors, Iterable) else [system.errors]
-        self._library_errors = (OSError, *listed)
+        listed: Any = system.errors if isinstance(system.errors, Iterable) else [system.errors]
+        self._library_errors: tuple[type[Exception], ...] = (OSError, *listed)
         self._thread: CallThread | None = None
         self._clients: list[Any] = []
         """The client of `_thread`, once `connect` has returned."""
