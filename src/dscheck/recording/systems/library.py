@@ -166,23 +166,32 @@ class LibrarySystem(CommandSystem):
         ]
 
     def _start_nodes(self, nodes: Sequence[Node], count: int) -> None:
-        """Create the servers of all nodes, and start the first `count`."""
+        """Create the servers of all nodes, and start the first `count`.
+
+        With `join`, a command may depend on the running nodes. Otherwise all are built first, since a
+        simulation reuses the results of setup commands only before the first start.
+        """
         for node in nodes:
             node.folder.mkdir()
+        has_join = hasattr(self, "join")
         for node in nodes:
             self._named_ports.clear()
             self._add_server(self.command(node), self.environment(node))
             self._listeners |= {other for other, purpose in self._named_ports if purpose == CLIENT_PORT}
-            if node >= count:
-                continue
-            try:
-                self.servers[node].start()
-            except OSError as error:
-                raise DscheckError(f"cannot run the command of {self.name}: {error}") from error
-            if hasattr(self, "join"):
+            if has_join and node < count:
+                self._start_server(node)
                 self._wait_for_ports([node])
                 attempt = partial(_run_hook, "join", arguments=[self.nodes[node]])
                 self._repeat([node], f"`join` to succeed for node {node + 1}", attempt)
+        if not has_join:
+            for node in nodes[:count]:
+                self._start_server(node)
+
+    def _start_server(self, node: int) -> None:
+        try:
+            self.servers[node].start()
+        except OSError as error:
+            raise DscheckError(f"cannot run the command of {self.name}: {error}") from error
 
     def _wait_for_ports(self, nodes: Sequence[Node]) -> None:
         """Wait until the nodes listen, which is cheaper to poll than a library's client."""
