@@ -204,7 +204,6 @@ def test_own_restart_is_refused_with_crashes() -> None:
     ("arguments", "message"),
     [
         ("sqlite --simulate", "it runs inside dscheck's process"),
-        ("mariadb --simulate", "its client, pymysql, does not use simulated connections"),
         ("redis://localhost --simulate", "name a system, not a URL"),
         ("etcd --simulate --nodes 3 --fault failover", "it does not support promoting a replica"),
         ("etcd --simulate --fault slow-disk", "the fault slow-disk is not simulated"),

@@ -65,6 +65,8 @@ class Rules:
     """A synchronous descriptor makes only its own writes durable, and `msync` only its range."""
     hides_host: bool = _since(4)
     """The host's entropy, usage and file times are hidden or seeded."""
+    has_client_program: bool = _since(4)
+    """A system that uses client libraries runs in a supervised process."""
 
 
 @cache

@@ -52,11 +52,18 @@ class Runtime:
 
 
 REAL: Final = Runtime()
-_current: Final = ContextVar("runtime", default=REAL)
+_current: Final = ContextVar[Runtime]("runtime")
+_default = REAL
 
 
 def get_runtime() -> Runtime:
-    return _current.get()
+    return _current.get(_default)
+
+
+def set_default_runtime(runtime: Runtime) -> None:
+    """Let all threads of this process use another runtime."""
+    global _default
+    _default = runtime
 
 
 @contextmanager

@@ -38,7 +38,7 @@ from dscheck.simulation.trace import DiskEvent, Failure
 
 _BOOT_INTERVAL: Final = 3 * MILLISECOND
 """Nodes start one after another, so that generators that are seeded from the clock differ."""
-_MIN_LOOKAHEAD: Final = 200 * MICROSECOND
+MIN_LOOKAHEAD: Final = 200 * MICROSECOND
 MAX_LOOKAHEAD: Final = 10 * MILLISECOND
 """The most that a turn may run ahead of the run's clock."""
 KEPT_LOG_BYTES: Final = 2**20
@@ -83,7 +83,7 @@ class Process:
     """Its output since the last line break."""
     next_turn: int | None = None
     """The time of its next turn. A turn that was scheduled for another time is obsolete."""
-    lookahead: int = _MIN_LOOKAHEAD
+    lookahead: int = MIN_LOOKAHEAD
     """How far its last turn was allowed to run ahead."""
     has_exited: bool = False
     disk_fault: DiskFault | None = None
@@ -272,7 +272,7 @@ class Node:
         until = now + process.lookahead
         # Stop at the next fault, but let the turn have its minimum length.
         if self.fault_times:
-            until = min(until, max(self.fault_times[0], now + _MIN_LOOKAHEAD))
+            until = min(until, max(self.fault_times[0], now + MIN_LOOKAHEAD))
         # If a fault waits for an event, the turn ends at such an event, so that the fault can follow at once.
         watches_files = any(watch.trigger in FILE_TRIGGERS for watch in self.watches)
         # No errors during the setup: an error reply to `init` would count as a failure of the node.
@@ -283,7 +283,7 @@ class Node:
         )
         # A fault that is drawn later must not fall within this turn. A replay would know that fault in
         # advance, and would end the turn earlier. A turn of the minimum length is the same either way.
-        if until > now + _MIN_LOOKAHEAD:
+        if until > now + MIN_LOOKAHEAD:
             self.horizon = max(self.horizon, turn.time)
         if turn.output or turn.log:
             self._read_output(process, turn)
@@ -324,7 +324,7 @@ class Node:
             wanted = 2 * last
         else:
             wanted = max(4 * last, min(self._network.latency, MAX_LOOKAHEAD // 2))
-        return min(max(wanted, _MIN_LOOKAHEAD), MAX_LOOKAHEAD)
+        return min(max(wanted, MIN_LOOKAHEAD), MAX_LOOKAHEAD)
 
     def _drain_inbox(self, process: Process) -> bytes:
         """Empty the inbox, and return its messages as lines of input."""

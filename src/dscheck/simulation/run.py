@@ -166,7 +166,7 @@ class Execution:
             hints[NODE_FAILURES] = [NodeFailure(failure.text, log.decode(errors="replace"))]
         history = world.clients.recorder.to_bytes(hints=hints)
         caveats = Caveats()
-        for node in world.nodes.values():
+        for node in world.programs.values():
             caveats.update(node.machine.caveats)
         plan = self._complete_plan()
         return Run(
@@ -179,8 +179,8 @@ class Execution:
             skipped_calls=sum(
                 isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
             ),
-            log_chunks={name: list(node.log) for name, node in world.nodes.items()},
-            call_logs={name: node.machine.call_log for name, node in world.nodes.items()},
+            log_chunks={name: list(node.log) for name, node in world.programs.items()},
+            call_logs={name: node.machine.call_log for name, node in world.programs.items()},
             files=files,
             disk_events=world.surroundings.disk_events,
             failure=failure,

@@ -66,6 +66,11 @@ class World(ABC):
         self.surroundings = Surroundings(settings, seed, events, self.network, OutputMeter(settings))
         self.nodes: dict[str, Node] = {}
 
+    @property
+    def programs(self) -> dict[str, Node]:
+        """All that run a supervised program: the nodes, and perhaps the clients."""
+        return self.nodes
+
     def handle_kill(self, node: str) -> None:  # noqa: B027
         """Notify the clients of a node that it has been killed."""
 

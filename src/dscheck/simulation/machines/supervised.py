@@ -279,9 +279,13 @@ class SupervisedMachine(Machine):
         self._fetch_caveats()
         return count
 
-    def read_files(self) -> dict[str, bytes]:
+    def finish(self) -> None:
+        """End the program, and complete `call_log`."""
         self.kill()
         self.call_log += self._request("log a node's system calls", ("take_call_log", ()))
+
+    def read_files(self) -> dict[str, bytes]:
+        self.finish()
         files, unread = self._request("read a node's files", ("read_files", ()))
         self._note_unread_files(unread)
         return dict(files)

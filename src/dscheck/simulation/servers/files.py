@@ -14,11 +14,12 @@ from __future__ import annotations
 
 import os
 import stat
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from shutil import rmtree
 
 from dscheck.simulation.machines.launcher import write_files
-from dscheck.simulation.machines.server import Entry
+from dscheck.simulation.machines.server import Entry, User
 
 Entries = Mapping[str, Entry]
 """Files, folders and links, by paths such as `./data/log`."""
@@ -39,6 +40,22 @@ class SystemFolder:
     def translate(self, text: str) -> str:
         return text.replace(self._real, self._simulated)
 
+    def localise(self, text: str) -> str:
+        """Reverse `translate`."""
+        return text.replace(self._simulated, self._real)
+
+    def write(self, entries: Entries, owner: User | None) -> None:
+        """Write entries, as a machine has them, to the real folder."""
+        self.remove(name for name, entry in entries.items() if not stat.S_ISDIR(entry.mode))
+        write_files(self._real, _replace_path(entries, self._simulated, self._real), owner)
+
+    def remove(self, names: Iterable[str]) -> None:
+        for path in (Path(self._real, name) for name in names):
+            if path.is_dir() and not path.is_symlink():
+                rmtree(path)
+            else:
+                path.unlink(missing_ok=True)
+
     def read(self) -> Entries:
         """Return the folder itself and all entries, as a machine gets them."""
         return _replace_path(dict(_walk(self._real, ".")), self._real, self._simulated)
@@ -51,7 +68,7 @@ class SystemFolder:
         """
         self._setup_words += tuple(map(self.translate, command))
         if (changes := self._results.get(self._setup_words)) is not None:
-            write_files(self._real, _replace_path(changes, self._simulated, self._real), None)
+            self.write(changes, None)
             return 0
         before = self.read()
         if (status := run()) == 0:

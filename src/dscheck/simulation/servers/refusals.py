@@ -17,14 +17,21 @@ class Refusals:
     def __init__(self, system_name: str) -> None:
         self._name = system_name
         self._error: DscheckError | None = None
+        self.has_bypass = False
+        """Whether the code has used a real socket, a thread or a process, as the client program could."""
 
     def note(self, reason: str) -> DscheckError:
         """Note a reason, which continues "it", and return the first error."""
         self._error = self._error or DscheckError(f"cannot simulate {self._name}: it {reason}")
         return self._error
 
-    def refuse(self, reason: str) -> NoReturn:
+    def refuse(self, reason: str, *, is_bypass: bool = False) -> NoReturn:
+        self.has_bypass |= is_bypass
         raise self.note(reason)
+
+    def explain(self, remedy: str) -> DscheckError:
+        """Return the first error, with a remedy."""
+        return DscheckError(f"{self._error}; {remedy}")
 
     def raise_first(self) -> None:
         if self._error:

@@ -23,7 +23,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import closing
-from typing import Final, NamedTuple
+from functools import partial
+from typing import Any, Final, NamedTuple
 
 from dscheck.common.account import Account, Doubt
 from dscheck.common.errors import DscheckError
@@ -41,6 +42,8 @@ from dscheck.simulation.events import EventQueue
 from dscheck.simulation.run import Execution, number_further_calls
 from dscheck.simulation.search.starting import StartError, quote_lines
 from dscheck.simulation.search.trial import RunCutOff
+from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, locate_class, uses_libraries
+from dscheck.simulation.servers.client_program.remote import start_in_program
 from dscheck.simulation.servers.failed_start import keeping_logs
 from dscheck.simulation.servers.faults import SystemNodes
 from dscheck.simulation.servers.half_open import HalfOpenConnections
@@ -61,23 +64,27 @@ _SEPARATE_DISKS: Final = "no node reads a file that another writes"
 
 A file that several nodes write is detected and refused, but one that another node only reads is not detected.
 """
+_MOVE_TO_SESSION: Final = "a workload must leave that to a method of its session"
 _MAX_STARTS: Final = 10
 """The setup may wait for several starts. So its time limit is `init_timeout` times this."""
 
 
 class _Started(NamedTuple):
-    """A system whose servers are running."""
+    """A system whose servers are running. `system` may be a proxy, which only a task can use."""
 
     system: System
     primary: int | None
     """Its leader's index, if it has one and supports `failover`, the fault that promotes a replica."""
     session_errors: tuple[type[BaseException], ...]
+    header: dict[str, Any]
+    """The first line of the history."""
+    settle_seconds: float
 
 
 def execute_on_servers(
     host: ServerHost,
     target: SimulatedSystem,
-    workload: Workload,
+    create_workload: Callable[[], Workload],
     settings: Settings,
     plan: Plan,
     half_open: HalfOpenConnections,
@@ -88,21 +95,49 @@ def execute_on_servers(
     Raises DscheckError if the system does not start, or cannot be simulated.
     """
     plan.validate(settings)
-    events = EventQueue(is_virtual=True, deadline=deadline)
-    runtime = SimulatedRuntime(target, host, settings, plan.random_seed, events)
-    with closing(runtime.world) as world:
+    system = target.system_class
+    has_program = settings.rules.has_client_program and locate_class(system) is not None
+    in_program = has_program and uses_libraries(system)
+    while True:
+        events = EventQueue(is_virtual=True, deadline=deadline)
+        runtime = SimulatedRuntime(target, host, settings, plan.random_seed, events)
+        try:
+            return _execute(runtime, target, create_workload(), plan, half_open, in_program=in_program)
+        except DscheckError:
+            if not runtime.refusals.has_bypass:
+                raise
+            if in_program or not has_program:
+                raise runtime.refusals.explain(_MOVE_TO_SESSION if in_program else MOVE_CLASS) from None
+            in_program = True
+
+
+def _execute(
+    runtime: SimulatedRuntime,
+    target: SimulatedSystem,
+    workload: Workload,
+    plan: Plan,
+    half_open: HalfOpenConnections,
+    *,
+    in_program: bool,
+) -> Run:
+    with closing(runtime):
+        world = runtime.world
         with keeping_logs(world, target.system_class.name):
-            started = _set_up(runtime, target, workload)
+            started = _set_up(runtime, target, workload, in_program=in_program)
         execution = _ServerExecution(runtime, plan, started, workload, half_open, promotes=target.promotes)
         execution.run()
         runtime.refusals.raise_first()
         files = {name: node.machine.read_files() for name, node in world.nodes.items()}
+        if world.client_node:
+            world.client_node.machine.finish()
         if shared := world.find_shared_file(files):
             runtime.refusals.refuse(f"lets several nodes write {shared}, but each has a disk of its own")
     return execution.build_run(files)
 
 
-def _set_up(runtime: SimulatedRuntime, target: SimulatedSystem, workload: Workload) -> _Started:
+def _set_up(
+    runtime: SimulatedRuntime, target: SimulatedSystem, workload: Workload, *, in_program: bool
+) -> _Started:
     """Start the system and prepare the workload. No power loss takes what they have written."""
     world, results = runtime.world, list[_Started]()
     # A system may turn off syncing for speed, unless the run has faults of the disk.
@@ -110,14 +145,17 @@ def _set_up(runtime: SimulatedRuntime, target: SimulatedSystem, workload: Worklo
 
     def keep_started() -> None:
         """The system stops when its context ends, so this task waits inside it until the run is over."""
+        start = partial(start_in_program, runtime, target) if in_program else partial(target.start, runtime.network)
         with (
             locate_errors("system"),
             limit_starts(world.settings.init_timeout / SECOND),
-            target.start(runtime.network, syncs=syncs) as system,
+            start(syncs=syncs) as system,
             world.sessions,
         ):
             errors = _prepare(system, workload)
-            results.append(_Started(system, system.leader() if system.supports_failover else None, errors))
+            primary = system.leader() if system.supports_failover else None
+            header = build_header(system, workload, has_faults=bool(world.settings.faults))
+            results.append(_Started(system, primary, errors, header, system.settle_seconds))
             world.tasks.wait(None)
 
     world.tasks.start(SETUP_CLIENT, keep_started)
@@ -179,16 +217,15 @@ class _ServerExecution(Execution):
         promotes: bool,
     ) -> None:
         world, system, settings = runtime.world, started.system, runtime.world.settings
-        header = build_header(system, workload, has_faults=bool(settings.faults))
         world.clients = load = ServerLoad(
-            world, system, workload, header, number_further_calls(settings, plan), half_open
+            world, system, workload, started.header, number_further_calls(settings, plan), half_open
         )
         self._half_open = half_open
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
             has_final_read=has_final_read(workload),
             retry_interval=_RETRY_INTERVAL,
-            settle=to_nanoseconds(system.settle_seconds),
+            settle=to_nanoseconds(started.settle_seconds),
         )
         steps = StepRunner(world, system, started.session_errors)
         nodes = SystemNodes(world, system, started.primary, steps, promotes=promotes)

@@ -8,7 +8,8 @@ A system's code takes these from `recording/runtime.py`, so the same code runs f
     Server(command).start()     starts the command on the simulated machine of its host
     host.connect(...)           returns a socket on the simulated network
 
-Whatever would bypass the simulation is refused: a socket or a process that the code creates itself.
+A socket or a process that the code creates itself would bypass the simulation, and is refused. The caller can
+then use the client program instead.
 
 A `System` is the class that sets up and starts the servers of one database. It runs as a *task*, which the
 simulation suspends and resumes. The *world* has the simulated network and machines, and `world.nodes` has the
@@ -33,7 +34,7 @@ from functools import cache
 from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final, cast
+from typing import Any, Final, cast
 
 from dscheck.harness.plan import to_nanoseconds
 from dscheck.recording.network.hosts import Host, Network
@@ -43,7 +44,7 @@ from dscheck.simulation.events import EventQueue
 from dscheck.simulation.servers.files import SystemFolder
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.refusals import Refusals
-from dscheck.simulation.servers.segments import Address, pack_host
+from dscheck.simulation.servers.segments import Address, format_host
 from dscheck.simulation.servers.server import LATE_COMMAND, SimulatedServer
 from dscheck.simulation.servers.system import SimulatedSystem
 from dscheck.simulation.servers.tasks import Tasks
@@ -51,7 +52,7 @@ from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.settings import Settings
 
 _FIRST_PORT: Final = 20_001
-_OWN_SOCKET: Final = "opens a socket of its own; connect with `open_connection(host, address, port)`"
+_OWN_SOCKET: Final = "opens a socket of its own"
 _BYPASSES: Final = {
     **dict.fromkeys(("socket.connect", "socket.sendto"), _OWN_SOCKET),
     **dict.fromkeys(("subprocess.Popen", "os.system"), LATE_COMMAND),
@@ -80,6 +81,11 @@ class SimulatedRuntime(Runtime):
         self.network.hosts = [_SimulatedHost(self, number) for number in range(1, settings.nodes + 1)]
         self._ports, self._tokens = count(_FIRST_PORT), count(1)
         self.is_set_up = False
+        _running.append(self)
+
+    def close(self) -> None:
+        _running.remove(self)
+        self.world.close()
 
     @contextmanager
     def create_folder(self) -> Iterator[Path]:
@@ -106,6 +112,9 @@ class SimulatedRuntime(Runtime):
         return SimulatedServer
 
 
+_running: Final[list[SimulatedRuntime]] = []
+
+
 @cache
 def _install_guard() -> None:
     """Refuse real sockets and processes in simulated tasks.
@@ -114,11 +123,17 @@ def _install_guard() -> None:
     server has started.
     """
 
-    def check(event: str, _: object) -> None:
-        if event in _BYPASSES and isinstance(runtime := get_runtime(), SimulatedRuntime):
+    def check(event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in _BYPASSES:
+            return
+        if isinstance(runtime := get_runtime(), SimulatedRuntime):
             is_allowed = _BYPASSES[event] == LATE_COMMAND and not runtime.world.nodes  # such as `--version`
             if not is_allowed:
-                runtime.refusals.refuse(_BYPASSES[event])
+                runtime.refusals.refuse(_BYPASSES[event], is_bypass=True)
+        elif _BYPASSES[event] == _OWN_SOCKET:  # in a thread of the user's code or of a library
+            for running in _running:
+                if any(arguments[1][:1] == (host.address,) for host in running.network.hosts):
+                    running.refusals.refuse(_OWN_SOCKET, is_bypass=True)
 
     sys.addaudithook(check)
 
@@ -128,7 +143,7 @@ class _SimulatedHost(Host):
 
     def __init__(self, runtime: SimulatedRuntime, number: int) -> None:
         self._runtime, self.number = runtime, number
-        self.address = socket.inet_ntoa(pack_host(number))
+        self.address = format_host(number)
 
     def connect(self, address: str, port: int, timeout: float) -> socket.socket:
         hosts = cast("Sequence[_SimulatedHost]", self._runtime.network.hosts)

@@ -25,6 +25,8 @@ from dscheck.simulation.network import Packet
 
 EPHEMERAL_PORTS: Final = range(32768, 61000)
 """The ports of the side that connects."""
+CLIENT_HOST: Final = 254
+"""The last byte of the clients' address."""
 _SUBNET: Final = bytes([127, 77, 0])
 """The first bytes of all addresses. It is loopback, so a client that bypasses the simulation stays local."""
 _HEADER: Final = Struct(">BH3sBH3sBI")
@@ -72,6 +74,10 @@ class Address(NamedTuple):
 
 def pack_host(host: int) -> bytes:
     return _SUBNET + bytes([host])
+
+
+def format_host(host: int) -> str:
+    return ".".join(map(str, pack_host(host)))
 
 
 class Segment(NamedTuple):

@@ -89,7 +89,7 @@ class SimulatedServer(Server):
         If an earlier run has executed the same commands, `run_once` only repeats their changes to the folder.
         """
         if self._runtime.world.nodes:
-            self._runtime.refusals.refuse(LATE_COMMAND)
+            self._runtime.refusals.refuse(LATE_COMMAND, is_bypass=True)
         with use_runtime(REAL):
             real = Server(self._command, self._log, self._user and self._user.pw_name, None, self._settings)
             return self._runtime.folder.run_once(self._command, lambda: real.run(seconds))

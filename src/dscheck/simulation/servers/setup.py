@@ -223,7 +223,7 @@ class ServerSetup(Setup):
         with substitute_clocks([self.system.system_class, self.workload.workload_class]):
             return execute_with_timers(
                 lambda half_open: execute_on_servers(
-                    host, self.system, self.workload(), self.settings, plan, half_open, deadline
+                    host, self.system, self.workload, self.settings, plan, half_open, deadline
                 ),
                 lambda run: self.check(run, CHECK_SECONDS),
             )

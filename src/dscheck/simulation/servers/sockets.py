@@ -21,17 +21,13 @@ import os
 import socket
 from collections.abc import Callable
 from itertools import cycle
-from typing import Any, Final, Self, cast
+from typing import Any, Self, cast
 
-from dscheck.common.errors import DscheckError
 from dscheck.harness.plan import to_nanoseconds
 from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
-from dscheck.simulation.servers.segments import EPHEMERAL_PORTS, Address, Kind, Segment
+from dscheck.simulation.servers.segments import CLIENT_HOST, EPHEMERAL_PORTS, Address, Kind, Segment
 from dscheck.simulation.servers.tasks import Task, Tasks
-
-_CLIENT_HOST: Final = 254
-"""The last byte of the clients' address."""
 
 
 class ClientHost:
@@ -48,13 +44,16 @@ class ClientHost:
         """Return the name of the client that last had an address; the default client's if none has had it."""
         return self._owners.get(address, SETUP_CLIENT)
 
+    def note_owner(self, address: Address, client: str) -> None:
+        self._owners[address] = client
+
     def connect(self, peer: Address, timeout: float) -> ClientSocket:
         """Connect from the next free port. Raises OSError."""
-        addresses = (Address(_CLIENT_HOST, next(self._ports)) for _ in EPHEMERAL_PORTS)
+        addresses = (Address(CLIENT_HOST, next(self._ports)) for _ in EPHEMERAL_PORTS)
         own = next((address for address in addresses if address not in self._sockets), None)
         if own is None:
             raise _build_error(errno.EADDRNOTAVAIL)
-        self._owners[own] = self.tasks.current.client
+        self.note_owner(own, self.tasks.current.client)
         connection = self._sockets[own] = ClientSocket(self, own, peer, timeout)
         connection.open()
         return connection
@@ -176,9 +175,10 @@ class ClientSocket:
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_") or not hasattr(socket.socket, name):
             raise AttributeError(name)
-        raise DscheckError(
-            f"a simulated connection has no `{name}`: use only send, sendall, recv, recv_into, makefile, "
-            "settimeout and close, or record in real time"
+        self._host.tasks.refusals.refuse(
+            f"uses `{name}` of a simulated connection, which has only send, sendall, recv, recv_into, "
+            "makefile, settimeout and close",
+            is_bypass=True,
         )
 
 

@@ -18,6 +18,7 @@ from dscheck.recording.network.hosts import Network
 from dscheck.recording.steps import select_steps
 from dscheck.recording.systems import format_system_source, load_system_class
 from dscheck.recording.systems.system import System, resolve_level
+from dscheck.simulation.servers.client_program.choice import MOVE_CLASS, locate_class
 from dscheck.simulation.servers.files import SetupResults
 from dscheck.simulation.settings import FAULTS, RESTARTS
 
@@ -64,12 +65,10 @@ class SimulatedSystem:
         system, reason = self.system_class, ""
         resolve_level(system, self.level)  # raises for a level that the system lacks
         select_steps(system, faults, FAULTS)  # raises for a saved run whose step the class no longer has
-        # `driver` names the system's client module, and `_simulated_driver` the one whose connections can be
-        # simulated.
         if system.driver in ("sqlite3", "duckdb"):
             reason = "it runs inside dscheck's process, and not as a server"
-        elif system.driver != system._simulated_driver:
-            reason = f"its client, {system.driver}, does not use simulated connections"
+        elif system.driver != system._simulated_driver and not locate_class(system):
+            reason = f"its client, {system.driver}, needs a process of its own; {MOVE_CLASS}"
         elif system.restart is not System.restart and set(map(get_fault_kind, faults)) & set(RESTARTS):
             reason = "it has its own `restart`, but after a simulated crash only its commands are run again"
         elif self.promotes and not system.supports_failover:
@@ -79,12 +78,13 @@ class SimulatedSystem:
 
     def start(self, network: Network, *, syncs: bool) -> AbstractContextManager[System]:
         """Return the context in which its servers run. `syncs`: whether they must sync what they write."""
-        # Settings are passed only if there are any, because a user's `started` may not take them
-        settings: dict[str, Any] = {"settings": self.settings} if self.settings else {}
         # The second and third arguments are the URL of an existing server and a path for logs.
-        return self.system_class.started(
-            self.level, "", None, network, syncs=syncs, program=self.program, **settings
-        )
+        return self.system_class.started(self.level, "", None, network, **self.list_options(syncs=syncs))
+
+    def list_options(self, *, syncs: bool) -> dict[str, Any]:
+        """Return the keyword arguments of `System.started`. A user's own may not take `settings`."""
+        settings = {"settings": dict(self.settings)} if self.settings else {}
+        return {"syncs": syncs, "program": self.program, **settings}
 
     def to_json(self) -> dict[str, Any]:
         options = {"level": self.level, "program": self.program, "promotes": self.promotes}

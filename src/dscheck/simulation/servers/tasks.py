@@ -40,7 +40,7 @@ class Tasks:
     """Call `close` at the end. An exception in a task comes out of the event queue."""
 
     def __init__(self, events: EventQueue, runtime: Runtime, refusals: Refusals) -> None:
-        self._events, self._runtime, self._refusals = events, runtime, refusals
+        self._events, self._runtime, self.refusals = events, runtime, refusals
         self._unfinished: list[Task] = []
         self._current: Task | None = None
 
@@ -51,7 +51,7 @@ class Tasks:
         A thread that the user's code has started is recognised by not having the simulated runtime.
         """
         if self._current is None or get_runtime() is not self._runtime:
-            self._refusals.refuse("uses a connection in a thread of its own")
+            self.refusals.refuse("uses a connection in a thread of its own", is_bypass=True)
         return self._current
 
     def start(
@@ -104,3 +104,5 @@ class Tasks:
             task.is_done = True
             self._unfinished.remove(task)
             task.coroutine.close()
+        if self.refusals.has_bypass:  # the task may have caught the error, and try again for a long time
+            self.refusals.raise_first()

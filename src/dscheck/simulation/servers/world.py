@@ -25,15 +25,18 @@ from contextlib import ExitStack, closing
 from functools import cached_property
 
 from dscheck.harness.environment import Fault
+from dscheck.simulation.envelopes import SETUP_CLIENT
 from dscheck.simulation.events import EventQueue
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import ServerMachine, User
 from dscheck.simulation.machines.supervised import SupervisedHost
 from dscheck.simulation.network import Packet
+from dscheck.simulation.nodes import Node
+from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.early_transport import EarlyNode, EarlyTransport
 from dscheck.simulation.servers.files import Entries, list_changes
 from dscheck.simulation.servers.nodes import ServerNode, TcpNode
-from dscheck.simulation.servers.segments import Address, Kind, Segment, get_segment, pack_host
+from dscheck.simulation.servers.segments import CLIENT_HOST, Address, Kind, Segment, get_segment, pack_host
 from dscheck.simulation.servers.sockets import ClientHost
 from dscheck.simulation.servers.tasks import Tasks
 from dscheck.simulation.servers.transport import Transport
@@ -66,6 +69,8 @@ class ServerWorld(World):
         self.sessions = ExitStack()
         """Closes the clients' sessions. Only a task may use a socket, so the system's task exits it."""
         self.client_host = ClientHost(events, self.tasks, self._send)
+        self.client_node: ClientNode | None = None
+        """The machine of the client program, if there is one. It then gets all segments for the clients."""
 
     @cached_property
     def _names(self) -> dict[int, str]:
@@ -119,6 +124,20 @@ class ServerWorld(World):
                 self.nodes[other] = self.servers[other]
         return self.servers[name]
 
+    def start_client_program(self, program: Program, root: object) -> ClientNode:
+        """Start the program on the clients' host. `root` is the object that it can call."""
+        machine = self._machines.enter_context(closing(self._host.create_machine_for(program, ServerMachine)))
+        machine.join_network(pack_host(CLIENT_HOST))
+        machine.add_program(program, None)
+        parts = self.transport, SETUP_CLIENT, machine, self.surroundings, self._send, self._find_name
+        self.client_node = ClientNode(root, self.tasks, self.client_host.note_owner, *parts)
+        self.client_node.start()
+        return self.client_node
+
+    @property
+    def programs(self) -> dict[str, Node]:
+        return {**self.nodes, SETUP_CLIENT: self.client_node} if self.client_node else self.nodes
+
     def wait_for_setup(self, timeout: int) -> None:
         nodes = self.servers.values()
         self.events.advance(timeout, lambda: all(node.is_running or node.is_absent for node in nodes))
@@ -151,6 +170,9 @@ class ServerWorld(World):
         """Return the name of the node or client that has an address."""
         return self._names.get(address.host) or self.client_host.get_owner(address)
 
+    def _find_node(self, address: Address) -> Node | None:
+        return self.client_node if address.host == CLIENT_HOST else self.nodes.get(self._find_name(address))
+
     def _send(self, segment: Segment) -> None:
         self.transport.send(self._find_name(segment.source), self._find_name(segment.destination), segment)
 
@@ -159,14 +181,14 @@ class ServerWorld(World):
         self.transport.receive(packet)
 
     def _notify(self, segment: Segment, *, is_urgent: bool) -> None:
-        node = self.nodes.get(self._find_name(segment.destination))
+        node = self._find_node(segment.destination)
         if isinstance(node, TcpNode):
             node.add_input(segment, is_urgent=is_urgent)
         elif segment.kind is Kind.ABORT:
             self.client_host.receive(Segment(Kind.RESET, segment.source, segment.destination))
 
     def _deliver_in_order(self, packet: Packet) -> None:
-        if node := self.nodes.get(packet.message.receiver):
+        if node := self._find_node(get_segment(packet).destination):
             node.receive(packet)
         else:
             # The packet is for a client, or for a node that has not started. In the second case, the clients'

@@ -1,0 +1,16 @@
+"""The *client program*: a supervised Python process on the clients' host, for a system that uses libraries.
+
+It runs the system's class and its sessions, so their sockets, threads, timers and subprocesses are simulated
+like a server's. The workload and the harness stay in dscheck's process, and use proxies:
+
+    dscheck's process                       the client program
+    workload: session.read(0)     call ->   the session, and its library   <-> simulated network
+    `SimulatedServer.start`       <- call   system: server.start()
+
+1. `choice` decides whether a class needs the program.
+2. `remote` is dscheck's side, with the program's `node`. `main` is the program.
+3. `proxies` passes calls, results and exceptions between the two.
+
+A *channel* joins one task of dscheck with one thread of the program. Each may call the other while it waits
+for a result. All channels share the *control connection*, which bypasses the simulated network.
+"""

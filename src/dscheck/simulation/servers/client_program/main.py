@@ -1,0 +1,243 @@
+"""The client program itself. Its main thread passes each message to the thread of the message's channel."""
+
+from __future__ import annotations
+
+import os
+import socket
+import stat
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from importlib import import_module
+from itertools import count
+from pathlib import Path
+from queue import SimpleQueue
+from typing import Any, Final, NamedTuple, cast
+
+from dscheck.common.importing import import_file
+from dscheck.common.option_names import format_flag, use_formatter
+from dscheck.recording.network.hosts import Host, Network
+from dscheck.recording.processes import Server, build_user_options, limit_starts
+from dscheck.recording.runtime import Runtime, set_default_runtime
+from dscheck.recording.systems.system import System
+from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
+
+_READING_METHODS: Final = ("wait_until", "read_log", "is_started")
+"""The methods of a `Server` that need no current copy of the folder."""
+_RECEIVE_BYTES: Final = 1 << 16
+
+
+class _ThreadChannel(Channel):
+    def __init__(self, dscheck: _Dscheck, number: int) -> None:
+        self._dscheck, self.number, self.inbox = dscheck, number, SimpleQueue[bytes]()
+
+    def send(self, message: bytes) -> None:
+        self._dscheck.write(encode_frame(self.number, message))
+
+    def receive(self) -> bytes:
+        return self.inbox.get()
+
+
+class _Dscheck(Peer):
+    """dscheck's process. Its channels have positive numbers, and those that a thread opens negative ones."""
+
+    def __init__(self, root: object, address: str) -> None:
+        super().__init__(root)
+        self._socket, self._lock = socket.socket(), threading.RLock()
+        self._socket.connect((address, 1))
+        self._channels: dict[int, _ThreadChannel] = {}
+        self._thread, self._own_numbers = threading.local(), count(-1, -1)
+
+    def write(self, data: bytes) -> None:
+        with self._lock:
+            self._socket.sendall(data)
+
+    def get_channel(self) -> Channel:
+        if not hasattr(self._thread, "channel"):
+            self._thread.channel = self._add_channel(next(self._own_numbers))
+        return cast("Channel", self._thread.channel)
+
+    def _add_channel(self, number: int) -> _ThreadChannel:
+        channel = self._channels[number] = _ThreadChannel(self, number)
+        return channel
+
+    def announce_connection(self, event: str, _: object) -> None:
+        """An audit hook, by which the diagram can show a connection as that of the right client."""
+        if event == "socket.connect" and hasattr(self._thread, "channel"):
+            self._thread.channel.send(b"")
+
+    def dispatch(self) -> None:
+        buffer = bytearray()
+        while data := self._socket.recv(_RECEIVE_BYTES):
+            buffer += data
+            for number, message in take_frames(buffer):
+                if number not in self._channels:
+                    threading.Thread(target=self._work, args=[self._add_channel(number)]).start()
+                self._channels[number].inbox.put(message)
+
+    def _work(self, channel: _ThreadChannel) -> None:
+        self._thread.channel = channel
+        try:
+            while True:
+                self.serve(channel)
+        except BaseException:  # dscheck would wait for this thread for ever
+            sys.excepthook(*sys.exc_info())
+            os._exit(1)
+
+
+class _NodeHost(Host):
+    def __init__(self, number: int, address: str) -> None:
+        self.number, self.address = number, address
+
+
+class _Folder:
+    """The system's folder, which has the same path here as on each node."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self._known: dict[str, tuple[int, ...]] = {}
+
+    def refresh(self) -> tuple[list[str], list[str]]:
+        """Return the entries that have changed since the last call, and those that are gone."""
+        old, self._known = self._known, dict(self._walk("."))
+        changed = [name for name, status in self._known.items() if old.get(name) != status]
+        return changed, [name for name in old if name not in self._known]
+
+    def read(self, name: str) -> tuple[int, bytes, tuple[int, int]]:
+        """Return the mode, the content and the owner of an entry."""
+        (mode, user, group, *_), path = self._known[name], self.path / name
+        if stat.S_ISLNK(mode):
+            return mode, os.fsencode(os.readlink(path)), (user, group)
+        return mode, path.read_bytes() if stat.S_ISREG(mode) else b"", (user, group)
+
+    def _walk(self, name: str) -> Iterator[tuple[str, tuple[int, ...]]]:
+        status = os.lstat(path := f"{self.path}/{name}")
+        head = status.st_mode, status.st_uid, status.st_gid
+        if stat.S_ISDIR(status.st_mode):
+            yield name, head
+            for child in sorted(os.listdir(path)):
+                yield from self._walk(f"{name}/{child}")
+        elif stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
+            yield name, (*head, status.st_size, status.st_mtime_ns, status.st_ino)
+
+
+class _Command(NamedTuple):
+    words: list[str]
+    user: str | None
+    settings: dict[str, str]
+
+
+class _Program(Runtime):
+    """The runtime of all threads, and the object that dscheck calls first."""
+
+    is_simulated = True
+
+    def __init__(self, address: str) -> None:
+        self.dscheck, self._folder = _Dscheck(self, address), _Folder(Path.cwd())
+        self._contexts, self._has_servers = ExitStack(), False
+
+    def load(
+        self, module: str, file: str | None, name: str, folder: str, variables: Mapping[str, str]
+    ) -> None:
+        """Import the system's class, in the user's current folder and with the user's environment."""
+        os.environ.update({**variables, **os.environ})
+        if os.path.isdir(folder):
+            os.chdir(folder)
+        self._class: type[System] = getattr(
+            import_file(Path(file), module) if file else import_module(module), name
+        )
+
+    def start(
+        self,
+        addresses: Sequence[str],
+        seconds: float,
+        level: str,
+        options: Mapping[str, Any],
+        has_flags: bool,
+    ) -> AbstractContextManager[System]:
+        """Return the context of the started system. `seconds` is the time limit of a server's start."""
+        self._contexts.enter_context(limit_starts(seconds))
+        if has_flags:
+            self._contexts.enter_context(use_formatter(format_flag))
+        network = Network(0)
+        network.hosts = [_NodeHost(number, address) for number, address in enumerate(addresses, 1)]
+        return self._class.started(level, "", None, network, **options)
+
+    def find_free_port(self) -> int:
+        port: int = self.dscheck.call_root("find_free_port")
+        return port
+
+    @contextmanager
+    def create_folder(self) -> Iterator[Path]:
+        yield self._folder.path
+
+    def choose_server_class(self, requested: type) -> type:
+        if requested is not Server:
+            self.dscheck.call_root("refuse_server_class", requested.__name__)
+        return _ForwardingServer
+
+    def call_server(self, server: Any, name: str, /, *arguments: Any, **options: Any) -> Any:
+        """Call a method of a server in dscheck's process, which first gets the changes to the folder."""
+        if name not in _READING_METHODS:
+            self._send_folder()
+        self._has_servers |= name == "start"
+        return self.dscheck.call_root("call_server", server, name, arguments, options)
+
+    def run_command(self, command: _Command, log: Path, seconds: float) -> int | None:
+        """Run a setup command: in real time before the first server, and later here, as a client."""
+        with log.open("ab") as output:
+            if self._has_servers:
+                options = {"env": os.environ | command.settings, **build_user_options(command.user)}
+                with suppress(subprocess.TimeoutExpired):
+                    return subprocess.call(
+                        command.words, stdout=output, stderr=output, timeout=seconds, **options
+                    )
+                return None
+            self._send_folder()
+            status, error_output = self.dscheck.call_root("run_setup_command", *command, seconds)
+            output.write(error_output)
+        self._folder.refresh()  # dscheck has copied the command's results into it
+        return cast("int | None", status)
+
+    def _send_folder(self) -> None:
+        changed, removed = self._folder.refresh()
+        if changed or removed:
+            self.dscheck.call_root(
+                "update_folder", {name: self._folder.read(name) for name in changed}, removed
+            )
+
+
+class _ForwardingServer(Server):
+    """Passes each use on to a simulated server in dscheck's process."""
+
+    def __init__(
+        self,
+        command: Sequence[str | Path],
+        log: Path,
+        user: str | None = None,
+        host: Host | None = None,
+        settings: Mapping[str, object] | None = None,
+    ) -> None:
+        texts = {name: str(value) for name, value in (settings or {}).items()}
+        described = _Command([str(part) for part in command], user, texts)
+        self._remote = _program.dscheck.call_root("create_server", *described, getattr(host, "number", None))
+        vars(self)["run"] = lambda seconds: _program.run_command(described, log, seconds)
+
+    def __getattribute__(self, name: str) -> Any:
+        own = super().__getattribute__("__dict__")
+        if name in own or name.startswith("__"):
+            return super().__getattribute__(name)
+        if callable(getattr(Server, name, None)):
+            return lambda *arguments, **options: _program.call_server(
+                own["_remote"], name, *arguments, **options
+            )
+        return getattr(own["_remote"], name)
+
+
+if __name__ == "__main__":
+    _program = _Program(sys.argv[1])
+    set_default_runtime(_program)
+    sys.addaudithook(_program.dscheck.announce_connection)
+    _program.dscheck.dispatch()

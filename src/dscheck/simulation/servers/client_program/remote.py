@@ -1,0 +1,120 @@
+"""Starts a system in the client program, and serves the program's requests for ports and servers."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import Any, Final
+
+from dscheck.common.option_names import current_formatter, format_flag
+from dscheck.harness.plan import SECOND
+from dscheck.recording.processes import Server
+from dscheck.recording.systems.system import System
+from dscheck.simulation.machines.program import Program
+from dscheck.simulation.machines.server import Entry, User
+from dscheck.simulation.servers.client_program.choice import locate_class
+from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST
+from dscheck.simulation.servers.files import list_changes
+from dscheck.simulation.servers.runtime import SimulatedRuntime
+from dscheck.simulation.servers.segments import format_host
+from dscheck.simulation.servers.system import SimulatedSystem
+
+_MAIN: Final = "dscheck.simulation.servers.client_program.main"
+
+
+@contextmanager
+def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, syncs: bool) -> Iterator[System]:
+    """Yield a proxy of the started system. Call this in a task. The program ends with the run."""
+    world, place = runtime.world, locate_class(target.system_class)
+    assert place is not None
+    with runtime.create_folder() as folder:
+        folder.chmod(0o755)  # a setup command may run as another user
+        node = world.start_client_program(_build_program(place.file), _Services(runtime))
+        # A proxy of the user's network could not be reached.
+        variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
+        node.peer.call_root("load", *place, os.getcwd(), variables)
+        # The time that imports take depends on caches of bytecode, and must not shift the run.
+        world.tasks.wait(SECOND - world.events.now % SECOND)
+        addresses = [host.address for host in runtime.network.hosts]
+        options = (
+            addresses,
+            world.settings.init_timeout / SECOND,
+            target.level,
+            target.list_options(syncs=syncs),
+        )
+        yield node.peer.call_root("start", *options, current_formatter() is format_flag).__enter__()
+
+
+def _build_program(file: str | None) -> Program:
+    """The last arguments are unused. They keep these paths visible, even if they are in /tmp."""
+    command = [
+        sys.executable,
+        "-P",
+        "-B",
+        "-u",
+        "-m",
+        _MAIN,
+        format_host(CONTROL_HOST),
+        os.getcwd(),
+        file or "",
+    ]
+    search_path = os.pathsep.join(dict.fromkeys(os.path.abspath(folder) for folder in sys.path))
+    return Program.resolve(command, {"PYTHONPATH": search_path, "TMPDIR": "/tmp"})
+
+
+class _Services:
+    """What the program can call. Its paths are those of a node, and are translated to the real folder."""
+
+    def __init__(self, runtime: SimulatedRuntime) -> None:
+        self._runtime = runtime
+
+    def find_free_port(self) -> int:
+        return self._runtime.find_free_port()
+
+    def refuse_server_class(self, name: str) -> None:
+        self._runtime.choose_server_class(type(name, (), {}))
+
+    def create_server(
+        self, command: Sequence[str], user: str | None, settings: Mapping[str, str], host: int | None
+    ) -> Server:
+        own_host = self._runtime.network.hosts[host - 1] if host else None
+        return Server(self._localise(command), Path(os.devnull), user, own_host, self._localise(settings))
+
+    def run_setup_command(
+        self, command: Sequence[str], user: str | None, settings: Mapping[str, str], seconds: float
+    ) -> tuple[int | None, bytes]:
+        """Return its exit status and, if it has failed, its output. The program gets its files."""
+        folder, node = self._runtime.folder, self._runtime.world.client_node
+        assert node is not None
+        before = folder.read()
+        with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
+            server = Server(self._localise(command), Path(log.name), user, None, self._localise(settings))
+            status = server.run(seconds)
+            owner = pwd.getpwnam(user) if user and os.geteuid() == 0 else None
+            node.machine.write_files(
+                list_changes(before, folder.read()), owner and (owner.pw_uid, owner.pw_gid)
+            )
+            return status, b"" if status == 0 else log.read()
+
+    def update_folder(self, changed: Mapping[str, tuple[int, bytes, User]], removed: Sequence[str]) -> None:
+        folder = self._runtime.folder
+        folder.remove(removed)
+        for name, (mode, content, owner) in changed.items():
+            folder.write({name: Entry(mode, content)}, owner if os.geteuid() == 0 else None)
+
+    def call_server(
+        self, server: Server, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
+    ) -> Any:
+        return getattr(server, name)(*self._localise(arguments), **self._localise(options))
+
+    def _localise(self, value: Any) -> Any:
+        if type(value) in (list, tuple):
+            return type(value)(map(self._localise, value))
+        if type(value) is dict:
+            return {name: self._localise(item) for name, item in value.items()}
+        return self._runtime.folder.localise(str(value)) if isinstance(value, str | Path) else value
