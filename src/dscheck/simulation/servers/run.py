@@ -145,7 +145,11 @@ def _set_up(
 
     def keep_started() -> None:
         """The system stops when its context ends, so this task waits inside it until the run is over."""
-        start = partial(start_in_program, runtime, target) if in_program else partial(target.start, runtime.network)
+        start = (
+            partial(start_in_program, runtime, target)
+            if in_program
+            else partial(target.start, runtime.network)
+        )
         with (
             locate_errors("system"),
             limit_starts(world.settings.init_timeout / SECOND),

@@ -52,12 +52,9 @@ from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.settings import Settings
 
 _FIRST_PORT: Final = 20_001
-_OWN_SOCKET: Final = "opens a socket of its own"
-_BYPASSES: Final = {
-    **dict.fromkeys(("socket.connect", "socket.sendto"), _OWN_SOCKET),
-    **dict.fromkeys(("subprocess.Popen", "os.system"), LATE_COMMAND),
-}
-"""The reason for refusing each of these audit events of Python."""
+_SOCKET_EVENTS: Final = ("socket.connect", "socket.sendto")
+_PROCESS_EVENTS: Final = ("subprocess.Popen", "os.system")
+"""These are audit events of Python."""
 
 
 class SimulatedRuntime(Runtime):
@@ -124,18 +121,24 @@ def _install_guard() -> None:
     """
 
     def check(event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in _BYPASSES:
-            return
-        if isinstance(runtime := get_runtime(), SimulatedRuntime):
-            is_allowed = _BYPASSES[event] == LATE_COMMAND and not runtime.world.nodes  # such as `--version`
-            if not is_allowed:
-                runtime.refusals.refuse(_BYPASSES[event], is_bypass=True)
-        elif _BYPASSES[event] == _OWN_SOCKET:  # in a thread of the user's code or of a library
-            for running in _running:
-                if any(arguments[1][:1] == (host.address,) for host in running.network.hosts):
-                    running.refusals.refuse(_OWN_SOCKET, is_bypass=True)
+        if event in _SOCKET_EVENTS and (running := _find_runtime(arguments[1])):
+            arguments[0].close()  # a library does that only after an OSError
+            running.refusals.refuse("opens a socket of its own", is_bypass=True)
+        runtime = get_runtime() if event in _PROCESS_EVENTS else None
+        if isinstance(runtime, SimulatedRuntime) and runtime.world.nodes:
+            runtime.refusals.refuse(LATE_COMMAND, is_bypass=True)
 
     sys.addaudithook(check)
+
+
+def _find_runtime(address: Any) -> SimulatedRuntime | None:
+    """Return the runtime of the current task or, in another thread, the one with a node at this address."""
+    if isinstance(runtime := get_runtime(), SimulatedRuntime):
+        return runtime
+    name = address[0] if isinstance(address, tuple) else None
+    return next(
+        (other for other in _running if any(host.address == name for host in other.network.hosts)), None
+    )
 
 
 class _SimulatedHost(Host):

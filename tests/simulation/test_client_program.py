@@ -1,0 +1,116 @@
+"""`record --simulate` with clients that open their own sockets."""
+
+import shutil
+import socket
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from command import dscheck
+from dscheck import DscheckError, Verdict, simulate_system
+from dscheck.recording.systems.key_value.redis import Redis
+from dscheck.recording.workloads.objects import ReadYourWrites
+from dscheck.simulation.servers.client_program.choice import locate_class, uses_libraries
+from simulation import library_systems as systems
+from simulation.test_servers import Sets
+
+supervised = pytest.mark.usefixtures("needs_supervisor")
+
+
+def simulate(system, workload=None, **options):
+    return simulate_system(
+        system, workload, **{"runs": 1, "seconds": 0.5, "rate": 20, "shrink": 0, **options}
+    )
+
+
+class Mixed(Sets):
+    """Its sessions connect through dscheck, but its health check does not."""
+
+    def answers(self, node=0):
+        address, port = self.clients[node].split(":")
+        with suppress(OSError), socket.create_connection((address, int(port)), 1):
+            return True
+        return False
+
+
+def test_only_a_class_that_connects_by_itself_needs_the_program():
+    assert [uses_libraries(system) for system in (Redis, Sets, systems.Urllib)] == [False, False, True]
+    assert locate_class(systems.Urllib).name == "Urllib"
+    assert locate_class(type("Local", (Sets,), {})) is None
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(ci=3)
+@supervised
+@pytest.mark.parametrize(
+    "system", [systems.Pool, systems.Asyncio, systems.Tls, systems.Native, systems.Commands, Mixed]
+)
+def test_correct_server_holds_and_repeats(system):
+    if system is systems.Tls and not shutil.which("openssl"):
+        pytest.skip("needs openssl")
+    result = simulate(system)
+    assert (result.verdict, result.repeated, result.differing) == (Verdict.HOLDS, 1, ()), str(result)
+
+
+@pytest.mark.exhaustive
+@supervised
+@pytest.mark.parametrize(("fault", "setting"), [("kill", "storage=memory"), ("forget", "storage=disk")])
+def test_lost_write_is_found_and_replayed(fault, setting, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    options = (
+        f"--simulate --for 2s --rate 20 --fault {fault} --setting {setting} --shrink 3 --workers 1 --into run"
+    )
+    result = dscheck("record", f"{systems.__file__}:Urllib", *options.split())
+    assert result.exit_code == 1, result.output
+    assert "it repeated exactly" in dscheck("replay", "run").stdout
+    assert Path("run/c0.log").exists()
+
+
+@pytest.mark.slow
+@supervised
+def test_class_has_simulated_time_and_its_error_has_its_line(monkeypatch):
+    monkeypatch.setenv("NOTE", "with the environment")
+    expected = r"library_systems.py, line \d+: LookupError: slept 50 s in 2030, with the environment"
+    with pytest.raises(DscheckError, match=expected):
+        simulate(systems.Sleeping)
+
+
+@pytest.mark.slow
+@supervised
+def test_client_does_not_reach_the_real_loopback():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        with pytest.raises(DscheckError, match="ConnectionRefusedError"):
+            simulate(systems.Outside, server_settings={"port": str(listener.getsockname()[1])})
+        listener.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+@pytest.mark.slow
+@supervised
+def test_end_of_the_program_is_an_error_and_no_finding():
+    with pytest.raises(DscheckError, match="class has ended: fatal: a crash in native code"):
+        simulate(systems.Exiting)
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_workload_with_a_socket_of_its_own_is_refused():
+    class Connecting(ReadYourWrites):
+        def act(self, client):
+            socket.create_connection((client.session.system.address, client.session.system.port))
+
+    with pytest.raises(DscheckError, match="opens a socket of its own; a workload must leave that to"):
+        simulate(systems.Urllib, Connecting)
+
+
+@pytest.mark.slow
+@supervised
+def test_class_that_cannot_be_imported_is_refused_with_the_remedy():
+    with pytest.raises(
+        DscheckError, match="a socket of its own; define the class at the top level of a file"
+    ):
+        simulate(
+            type("Local", (systems.Pool,), {"start": systems.Urllib.start, "fetch": systems.Urllib.fetch})
+        )
