@@ -7,6 +7,7 @@ import asyncio
 import builtins
 import collections.abc
 import io
+import pickle
 import re
 import threading
 from functools import cache
@@ -193,7 +194,7 @@ def is_inherited(name: str, owner: ast.ClassDef | None) -> bool:
     """Return whether a base class, from this package, Python or click, declares this method."""
     bases = find_ancestors(owner) if owner else set()
     inherited = (node.name for node, parent in list_all_definitions() if parent and parent.name in bases)
-    libraries = (builtins, collections.abc, click, asyncio, io, threading)
+    libraries = (builtins, collections.abc, click, asyncio, io, pickle, threading)
     external = (getattr(library, base, None) for library in libraries for base in bases)
     return name in inherited or any(hasattr(base, name) for base in external)
 

@@ -90,6 +90,10 @@ class Urllib(System):
         self.servers[node].set_command(self.command("memory"))
         self.restart([node])
 
+    @step
+    def wipe(self, node):
+        (self.folder / "log").unlink(missing_ok=True)
+
 
 def format_request(method, key, data):
     return b"%b /%b HTTP/1.0\r\nContent-Length: %d\r\n\r\n%b" % (

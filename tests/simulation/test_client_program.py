@@ -41,7 +41,7 @@ def test_only_a_class_that_connects_by_itself_needs_the_program():
 
 
 @pytest.mark.slow
-@pytest.mark.sampled(ci=3)
+@pytest.mark.sampled(ci=6)
 @supervised
 @pytest.mark.parametrize(
     "system", [systems.Pool, systems.Asyncio, systems.Tls, systems.Native, systems.Commands, Mixed]
@@ -65,6 +65,13 @@ def test_lost_write_is_found_and_replayed(fault, setting, tmp_path, monkeypatch)
     assert result.exit_code == 1, result.output
     assert "it repeated exactly" in dscheck("replay", "run").stdout
     assert Path("run/c0.log").exists()
+
+
+@pytest.mark.exhaustive
+@supervised
+def test_step_that_deletes_data_is_refused():
+    with pytest.raises(DscheckError, match="cannot simulate a step that deletes log"):
+        simulate(systems.Urllib, faults=["wipe"], runs=5, seconds=2)
 
 
 @pytest.mark.slow

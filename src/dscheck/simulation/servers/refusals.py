@@ -6,7 +6,11 @@ DscheckError('cannot simulate redis: it stops a server itself')
 
 from __future__ import annotations
 
-from typing import NoReturn
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NoReturn
 
 from dscheck.common.errors import DscheckError
 
@@ -36,3 +40,13 @@ class Refusals:
     def raise_first(self) -> None:
         if self._error:
             raise self._error
+
+
+def watch_deletions(check: Callable[[Path], None]) -> None:
+    """From now on, call `check` with each path that Python is about to delete."""
+
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event in ("shutil.rmtree", "os.remove", "os.rmdir"):
+            check(Path(os.fsdecode(arguments[0])))
+
+    sys.addaudithook(audit)

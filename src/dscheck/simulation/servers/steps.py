@@ -6,13 +6,11 @@ step at a time: a step that is due during another is skipped.
 
 from __future__ import annotations
 
-import os
-import sys
 from collections.abc import Callable
 from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.formatting import format_duration
@@ -22,13 +20,12 @@ from dscheck.recording.processes import NotReadyError, limit_starts
 from dscheck.recording.steps import call_step, explain_unfinished
 from dscheck.recording.systems.system import System
 from dscheck.simulation.envelopes import SETUP_CLIENT
+from dscheck.simulation.servers.refusals import watch_deletions
 from dscheck.simulation.servers.world import ServerWorld
 from dscheck.simulation.trace import Limit, RunEnded
 from dscheck.simulation.workloads import locate_errors
 
 _SKIPPED: Final = "skipped, since another step was running"
-_DELETIONS: Final = ("shutil.rmtree", "os.remove", "os.rmdir")
-"""Python's audit events whose first argument is a path to delete."""
 _step_folder: Final[ContextVar[Path | None]] = ContextVar("step_folder", default=None)
 """The system's folder, in the task of a step."""
 
@@ -75,21 +72,19 @@ class StepRunner:
             raise RunEnded(Limit("steps", explain_unfinished(fault, problem)))
 
 
-@cache
-def _refuse_deletions() -> None:
+def check_deletion(path: Path) -> None:
     """Keep steps from deleting a node's data, which they cannot reach: each node has a copy of the folder.
 
-    A server that found its old data again could fail, although it is correct. Python cannot remove an audit
-    hook, so one is installed for all runs.
+    A server that found its old data again could fail, although it is correct.
     """
+    if (folder := _step_folder.get()) and path.is_relative_to(folder):
+        raise DscheckError(
+            f"cannot simulate a step that deletes {path.relative_to(folder)}: each node has its own "
+            "copy of the folder, so name a new path with `set_command` instead"
+        )
 
-    def check(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in _DELETIONS and (folder := _step_folder.get()):
-            path = Path(os.fsdecode(arguments[0]))
-            if path.is_relative_to(folder):
-                raise DscheckError(
-                    f"cannot simulate a step that deletes {path.relative_to(folder)}: each node has its own "
-                    "copy of the folder, so name a new path with `set_command` instead"
-                )
 
-    sys.addaudithook(check)
+@cache
+def _refuse_deletions() -> None:
+    """Python cannot remove an audit hook, so one is installed for all runs."""
+    watch_deletions(check_deletion)

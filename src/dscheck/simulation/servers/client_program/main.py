@@ -1,4 +1,7 @@
-"""The client program itself. Its main thread passes each message to the thread of the message's channel."""
+"""The client program itself. Its main thread passes each message to the thread of the message's channel.
+
+Its arguments are the address of the control connection, the user's current folder, and the class's file.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ from dscheck.recording.processes import Server, build_user_options, limit_starts
 from dscheck.recording.runtime import Runtime, set_default_runtime
 from dscheck.recording.systems.system import System
 from dscheck.simulation.servers.client_program.proxies import Channel, Peer, encode_frame, take_frames
+from dscheck.simulation.servers.refusals import watch_deletions
 
 _READING_METHODS: Final = ("wait_until", "read_log", "is_started")
 """The methods of a `Server` that need no current copy of the folder."""
@@ -138,16 +142,19 @@ class _Program(Runtime):
         self.dscheck, self._folder = _Dscheck(self, address), _Folder(Path.cwd())
         self._contexts, self._has_servers = ExitStack(), False
 
-    def load(
-        self, module: str, file: str | None, name: str, folder: str, variables: Mapping[str, str]
-    ) -> None:
+    def load(self, module: str, name: str, variables: Mapping[str, str]) -> None:
         """Import the system's class, in the user's current folder and with the user's environment."""
+        folder, file = sys.argv[2:]
         os.environ.update({**variables, **os.environ})
         if os.path.isdir(folder):
             os.chdir(folder)
         self._class: type[System] = getattr(
             import_file(Path(file), module) if file else import_module(module), name
         )
+
+    def check_deletion(self, path: Path) -> None:
+        if self._has_servers and path.is_relative_to(self._folder.path):
+            self.dscheck.call_root("check_deletion", path)
 
     def start(
         self,
@@ -240,4 +247,5 @@ if __name__ == "__main__":
     _program = _Program(sys.argv[1])
     set_default_runtime(_program)
     sys.addaudithook(_program.dscheck.announce_connection)
+    watch_deletions(_program.check_deletion)
     _program.dscheck.dispatch()

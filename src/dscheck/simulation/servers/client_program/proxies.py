@@ -103,7 +103,7 @@ class _Error(NamedTuple):
 
     number: int
     """Its number in its own process; negative if that is the receiver."""
-    error_class: type[BaseException]
+    error_class: Any
     text: str
     attributes: dict[str, Any]
     place: tuple[str, int] | None
@@ -151,8 +151,11 @@ class Peer(ABC):
             if kind == "call":
                 target, name, arguments, options = content
                 result = getattr(target, name)(*arguments, **options)
+            elif kind == "get":
+                result = getattr(*content)
             else:
-                result = getattr(*content) if kind == "get" else setattr(*content)
+                result = None
+                setattr(*content)
             self._send(channel, "return", result)
         except (Exception, SystemExit) as error:
             self._send(channel, "raise", error)
@@ -172,7 +175,7 @@ class Peer(ABC):
 
     def _describe(self, value: Any) -> tuple[Any, ...] | None:
         """Return what stands for a value in a message, or None if the value is copied."""
-        cls = type(value)
+        cls: Any = type(value)
         if issubclass(cls, Proxy):
             return "own", value._handle
         if issubclass(cls, BaseException):

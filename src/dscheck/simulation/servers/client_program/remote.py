@@ -13,15 +13,18 @@ from typing import Any, Final
 
 from dscheck.common.option_names import current_formatter, format_flag
 from dscheck.harness.plan import SECOND
+from dscheck.harness.relocation import replace_paths
 from dscheck.recording.processes import Server
 from dscheck.recording.systems.system import System
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entry, User
 from dscheck.simulation.servers.client_program.choice import locate_class
+from dscheck.simulation.servers.client_program.node import ClientNode
 from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST
 from dscheck.simulation.servers.files import list_changes
 from dscheck.simulation.servers.runtime import SimulatedRuntime
 from dscheck.simulation.servers.segments import format_host
+from dscheck.simulation.servers.steps import check_deletion
 from dscheck.simulation.servers.system import SimulatedSystem
 
 _MAIN: Final = "dscheck.simulation.servers.client_program.main"
@@ -37,7 +40,7 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         node = world.start_client_program(_build_program(place.file), _Services(runtime))
         # A proxy of the user's network could not be reached.
         variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
-        node.peer.call_root("load", *place, os.getcwd(), variables)
+        node.peer.call_root("load", place.module, place.name, variables)
         # The time that imports take depends on caches of bytecode, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
@@ -51,7 +54,7 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
 
 
 def _build_program(file: str | None) -> Program:
-    """The last arguments are unused. They keep these paths visible, even if they are in /tmp."""
+    """Paths go into the command, which keeps them visible in /tmp, and lets a replay relocate them."""
     command = [
         sys.executable,
         "-P",
@@ -76,6 +79,9 @@ class _Services:
     def find_free_port(self) -> int:
         return self._runtime.find_free_port()
 
+    def check_deletion(self, path: Path) -> None:
+        check_deletion(path)
+
     def refuse_server_class(self, name: str) -> None:
         self._runtime.choose_server_class(type(name, (), {}))
 
@@ -89,8 +95,7 @@ class _Services:
         self, command: Sequence[str], user: str | None, settings: Mapping[str, str], seconds: float
     ) -> tuple[int | None, bytes]:
         """Return its exit status and, if it has failed, its output. The program gets its files."""
-        folder, node = self._runtime.folder, self._runtime.world.client_node
-        assert node is not None
+        folder, node = self._runtime.folder, self._node
         before = folder.read()
         with NamedTemporaryFile(prefix="dscheck-", suffix=".log") as log:
             server = Server(self._localise(command), Path(log.name), user, None, self._localise(settings))
@@ -117,4 +122,12 @@ class _Services:
             return type(value)(map(self._localise, value))
         if type(value) is dict:
             return {name: self._localise(item) for name, item in value.items()}
-        return self._runtime.folder.localise(str(value)) if isinstance(value, str | Path) else value
+        if not isinstance(value, str | Path):
+            return value
+        real_folders = {alias: real for real, alias in self._node.machine.aliases.items()}
+        return replace_paths(self._runtime.folder.localise(str(value)), real_folders)
+
+    @property
+    def _node(self) -> ClientNode:
+        assert self._runtime.world.client_node is not None
+        return self._runtime.world.client_node
