@@ -44,7 +44,20 @@ def find_least(container):
         return "rejected"
 
 
+def create_closure(kind):
+    return lambda x: kind(x)
+
+
+class Holder:
+    kind = type
+
+
 USES = {
+    "default": lambda x, kind=type: kind(x),
+    "keyword": lambda x, *, kind=type: kind(x),
+    "closure": create_closure(type),
+    "class attribute": lambda x: Holder.kind(x),
+    "views": lambda x: isinstance(x, dict) and [type(view) for view in (x.keys(), x.values(), x.items())],
     "class": lambda x: type(x),
     "attribute": lambda x: x.__class__,
     "name": lambda x: type(x).__name__,
@@ -116,6 +129,56 @@ def test_variables_and_constants_are_like_built_in_containers(name, direct):
     assert (result.verdict, result.states) == (Verdict.HOLDS, 2)
     assert ("type" not in globals(), kind_of, builtins.__name__) == (True, type, "builtins")
     assert builtins.type is type
+
+
+FUNCTIONS = {"kinds": (len, type)}
+
+
+@pytest.mark.parametrize(
+    ("use", "assumption"),
+    [
+        (
+            lambda x: FUNCTIONS["kinds"][1](x),
+            "the `type` in FUNCTIONS is not applied to a container of the state",
+        ),
+        (lambda x: type(iter(x)), "no result depends on the class of an iterator"),
+        (lambda x: type(x), None),
+    ],
+)
+@pytest.mark.parametrize("holds", [True, False])
+def test_use_of_type_that_may_show_a_class_of_dscheck_is_an_assumption(use, assumption, holds):
+    class Typed(Model):
+        seen: set[int] = var({1})
+
+        @action
+        def look(self) -> None:
+            use(self.seen)
+
+        @always
+        def is_expected(self) -> bool:
+            return holds and bool(self.seen)
+
+    for result in (explore(Typed()), follow(Typed(), [{"action": "look"}])):
+        listed = [one for one in result.account.assumptions if "`type`" in one or "iterator" in one]
+        assert listed == ([assumption] if assumption else [])
+
+
+def test_type_that_setup_keeps_gives_the_built_in_class():
+    class Typed(Model):
+        seen: set[int] = var({1})
+
+        def setup(self) -> None:
+            self.kind, self.kinds = type, [type]
+
+        @action
+        def add(self) -> None:
+            self.seen.add(2)
+
+        @always
+        def is_set(self) -> bool:
+            return self.kind(self.seen) is self.kinds[0](self.seen) is set and 1 in self.seen
+
+    assert explore(Typed()).verdict is Verdict.HOLDS
 
 
 def test_follow_has_the_built_in_types():

@@ -63,7 +63,7 @@ class NamedObjects:
         self._walk()
         # Of what only set-up names, the classes matter: steps get their instances from the state.
         for function in chain.from_iterable(self._setup_methods.values()):
-            self._search_functions(function)
+            self._search_functions(function, function.__name__)
             for name in sorted(used_names(function.__code__)):
                 if isinstance(cls := function.__globals__.get(name), type):
                     self._add_code(cls)
@@ -106,6 +106,7 @@ class NamedObjects:
         for base in cls.__bases__:
             self._add_code(base)
         for name, member in list(vars(cls).items()):
+            self.type_substitutes.add_member(cls, name, member)
             is_in_setup = any(member is method for method in self._setup_methods.get(name, ()))
             if not is_in_setup and (not name.startswith("__") or type(member) is FunctionType):
                 self._add(Binding(f"{cls.__name__}.{name}", name, vars(cls), cls))
@@ -125,6 +126,7 @@ class NamedObjects:
             value = function.__globals__.get(name)
             if type(value) is ModuleType and self._is_users(value.__name__):
                 for used in sorted(names & vars(value).keys()):
+                    self.type_substitutes.add_member(vars(value), used, vars(value)[used])
                     self._add(Binding(f"{name}.{used}", used, vars(value)))
             elif value is not None:
                 self._add(Binding(name, name, function.__globals__))
@@ -140,15 +142,16 @@ class NamedObjects:
         if cls is FunctionType or issubclass(cls, type):
             self._add_code(value)
         elif cls in (property, staticmethod, classmethod):
+            self.type_substitutes.add_contents(binding.label, gc.get_referents(value))
             for function in gc.get_referents(value):
                 if type(function) is FunctionType:
                     self._add_code(function)
         elif cls not in SCALARS and (identity := (binding.label, id(value))) not in self._seen:
             self._seen.add(identity)
             self._bindings.append(binding)
-            self._search_functions(value)
+            self._search_functions(value, binding.label)
 
-    def _search_functions(self, start: object) -> None:
+    def _search_functions(self, start: object, label: str) -> None:
         """Note the uses of containers in functions that the walk leaves out: in objects, and of set-up."""
         todo, seen = deque([start]), {id(start)}
         while todo and len(seen) < _MAX_OBJECTS:
@@ -159,6 +162,7 @@ class NamedObjects:
                     parts += map(value.__globals__.get, used_names(value.__code__))
             else:
                 parts = [] if issubclass(type(value), type | ModuleType) else gc.get_referents(value)
+                self.type_substitutes.add_contents(label, parts)
             new = {id(part): part for part in parts if gc.is_tracked(part) and id(part) not in seen}
             seen |= new.keys()
             todo += new.values()

@@ -2,7 +2,7 @@
 
 A method gets proxies, read-only constants and sets with a canonical order. Their `__class__` is the built-in
 class, which satisfies `isinstance`, but `type` ignores that attribute. So while a method runs, the name
-`type` in its module is bound to a substitute:
+`type` in its module is bound to a substitute, as is any variable, default or class attribute with that value:
 
 >>> module = {"KINDS": (set, list), "seen": SortedSet()}
 >>> substitutes = TypeSubstitutes()
@@ -15,8 +15,10 @@ class, which satisfies `isinstance`, but `type` ignores that attribute. So while
 from __future__ import annotations
 
 import builtins
+import gc
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, MappingView
+from contextlib import suppress
 from threading import Lock
 from types import FunctionType, SimpleNamespace
 from typing import Any, Final, NamedTuple
@@ -34,7 +36,7 @@ class _LikeType(type):
             return super().__call__(value, *rest, **options)
         if rest or options:
             return type(value, *rest, **options)
-        if issubclass(found := type(value), NotAValue | SortedSet) or is_constant(value):
+        if issubclass(found := type(value), NotAValue | SortedSet | MappingView) or is_constant(value):
             return value.__class__
         return cls if found is type else found
 
@@ -48,53 +50,100 @@ class _LikeType(type):
 _Type: Final = _LikeType("type", (type,), {"__module__": "builtins"})
 _BUILTINS: Final = SimpleNamespace(**vars(builtins) | {"type": _Type})
 
+_ITERATOR_NAMES: Final = frozenset(("iter", "reversed", "__iter__"))
+
 _lock = Lock()
 _users: Counter[tuple[int, str]] = Counter()
-"""How many runs need each substitute, by the id of the module's dict and the name. Threads share modules."""
+"""How many runs need each substitute, by the id of its holder and its name. Threads share modules."""
 
 
 class _Substitute(NamedTuple):
-    module: dict[str, Any]
+    holder: Any
+    """A dict, such as a module's globals, or else an object with the attribute `name`."""
     name: str
     value: Any
     original: Any
     """None if the name is that of the built-in."""
 
+    def assign(self, value: Any) -> None:
+        if type(self.holder) is not dict:
+            setattr(self.holder, self.name, value)
+        elif value is None:
+            self.holder.pop(self.name, None)
+        else:
+            self.holder[self.name] = value
+
 
 class TypeSubstitutes:
-    """The globals through which one model's code reaches `type`."""
+    """The names through which one model's code reaches `type`."""
 
     def __init__(self) -> None:
         self.found: dict[tuple[int, str], _Substitute] = {}
+        self._kept_in: set[str] = set()
+        """The objects that hold `type` itself, where it cannot be replaced."""
+        self._takes_iterators = False
 
     def add_uses(self, function: FunctionType) -> None:
         module, names = function.__globals__, used_names(function.__code__)
+        self._takes_iterators |= not _ITERATOR_NAMES.isdisjoint(names)
         for name in names:
             value = module.get(name, _Type if name == "type" else None)
             if name == "type" and value is _Type:
-                found = _Substitute(module, name, _Type, None) if calls_type(function.__code__) else None
-            elif value is type or value is _Type:
-                found = _Substitute(module, name, _Type, type)
+                if calls_type(function.__code__):
+                    self._add(module, name, _Type, None)
             elif (value is builtins or value is _BUILTINS) and "type" in names:
-                found = _Substitute(module, name, _BUILTINS, builtins)
+                self._add(module, name, _BUILTINS, builtins)
             else:
-                continue
-            if found:
-                self.found[id(module), name] = found
+                self.add_member(module, name, value)
+        for name, value in (function.__kwdefaults__ or {}).items():
+            self.add_member(function.__kwdefaults__, name, value)
+        for cell in function.__closure__ or ():
+            with suppress(ValueError):  # not bound
+                self.add_member(cell, "cell_contents", cell.cell_contents)
+        if any(map(_is_type, defaults := function.__defaults__ or ())):
+            value, original = (
+                tuple(new if _is_type(one) else one for one in defaults) for new in (_Type, type)
+            )
+            self._add(function, "__defaults__", value, original)
+
+    def add_member(self, holder: Any, name: str, value: Any) -> None:
+        """Substitute an item of a dict, or an attribute, if its value is `type`."""
+        if _is_type(value):
+            self._add(holder, name, _Type, type)
+
+    def add_contents(self, label: str, contents: list[Any]) -> None:
+        """Note an object of this name if `type` is among its contents, or in their untracked containers."""
+        while contents:
+            if any(one is type for one in contents):
+                self._kept_in.add(label)
+            flat = [one for one in contents if type(one) in (tuple, dict) and not gc.is_tracked(one)]
+            contents = gc.get_referents(*flat)
+
+    def _add(self, holder: Any, name: str, value: Any, original: Any) -> None:
+        self.found[id(holder), name] = _Substitute(holder, name, value, original)
+
+    def list_assumptions(self) -> Iterator[str]:
+        """Yield the uses of `type` that may show a class of dscheck."""
+        for label in sorted(self._kept_in):
+            yield f"the `type` in {label} is not applied to a container of the state"
+        if self.found and self._takes_iterators:
+            yield "no result depends on the class of an iterator"
 
     def bind(self) -> Callable[[], None]:
         """Bind the names to the substitutes. Return the function that restores them."""
         with _lock:
-            for key, (module, name, value, _) in self.found.items():
+            for key, substitute in self.found.items():
                 _users[key] += 1
-                module[name] = value
+                substitute.assign(substitute.value)
         return self._restore
 
     def _restore(self) -> None:
         with _lock:
-            for key, (module, name, _, original) in self.found.items():
+            for key, substitute in self.found.items():
                 _users[key] -= 1
-                if not _users[key] and original is None:
-                    module.pop(name, None)
-                elif not _users[key]:
-                    module[name] = original
+                if not _users[key]:
+                    substitute.assign(substitute.original)
+
+
+def _is_type(value: Any) -> bool:
+    return value is type or value is _Type

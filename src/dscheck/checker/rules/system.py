@@ -164,7 +164,8 @@ class System(CompiledModel):
     def list_assumptions(self) -> list[str]:
         """Return where the search may differ from Python, as far as it has not ruled that out."""
         abstract = self.spec.list_assumptions() if self.spec else []
-        return [*self.dict_order_audit.describe_assumption(), *abstract]
+        uses_of_type = self.encoding.layout.type_substitutes.list_assumptions()
+        return [*self.dict_order_audit.describe_assumption(), *uses_of_type, *abstract]
 
     # -- queries of the engine
 
