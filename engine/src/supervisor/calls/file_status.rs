@@ -24,6 +24,8 @@ use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
 const CWD: u64 = libc::AT_FDCWD as u64;
+/// A node is no container, wherever dscheck runs. Some servers refuse loopback peers if they find these.
+const CONTAINER_MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 
 /// A file that a call refers to.
 struct Target {
@@ -63,6 +65,9 @@ impl Supervisor {
         };
         // Most calls are for the host's files, such as an interpreter's modules, and need no second stop.
         let target = Target::at(call, folder, path, flags);
+        if CONTAINER_MARKERS.iter().any(|marker| target.path == Path::new(marker)) {
+            return Ok(Action::Fail(libc::ENOENT));
+        }
         let found = if target.follows { target.path.metadata() } else { target.path.symlink_metadata() };
         if !found.is_ok_and(|found| self.inodes.covers(found.dev())) {
             return Ok(Action::Execute);

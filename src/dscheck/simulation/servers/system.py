@@ -67,6 +67,8 @@ class SimulatedSystem:
         select_steps(system, faults, FAULTS)  # raises for a saved run whose step the class no longer has
         if system.driver in ("sqlite3", "duckdb"):
             reason = "it runs inside dscheck's process, and not as a server"
+        elif "S3" in system.offers and system.start.__module__.startswith("dscheck."):
+            reason = "dscheck starts no server for it; write a class with the command of yours"
         elif system.driver != system._simulated_driver and not locate_class(system):
             reason = f"its client, {system.driver}, needs a process of its own; {MOVE_CLASS}"
         elif system.restart is not System.restart and set(map(get_fault_kind, faults)) & set(RESTARTS):

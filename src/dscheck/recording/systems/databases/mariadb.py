@@ -34,6 +34,7 @@ from dscheck.recording.processes import (
     find_free_port,
     run_setup_command,
 )
+from dscheck.recording.runtime import get_runtime
 from dscheck.recording.systems.databases.sql import MAX_CONNECTIONS
 from dscheck.recording.systems.databases.sql_nodes import DatabaseServer
 from dscheck.recording.systems.databases.statements import MARIADB_QUOTED
@@ -160,9 +161,11 @@ class MariaDB(DatabaseServer):
     def _start_server(self) -> None:
         server, data, port = self.find_server(), self.folder / "data", find_free_port()
         create_owned_folder(data, "mysql")
+        host = self.network.hosts[0] if get_runtime().is_simulated else None
+        address = host.address if host else "127.0.0.1"
         options = [
             *self._init_data_folder(server, data),
-            "--bind-address=127.0.0.1",
+            f"--bind-address={address}",
             f"--port={port}",
             "--socket=socket",  # relative, because the full path may be too long for a socket
             "--pid-file=pid",
@@ -170,14 +173,21 @@ class MariaDB(DatabaseServer):
             "--skip-log-bin",
             # without syncs, commits still survive a crash of the server process
             f"--innodb-flush-log-at-trx-commit={1 if self.syncs else 2}",
+            *(self._prepare_simulation() if host else []),
             *self._list_user_options(server, data),
         ]
-        self.url = f"mysql://root:@127.0.0.1:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
-        self.servers = [Server([server, *options], self.folder / f"{self.name}.log", user="mysql")]
+        self.url = f"mysql://root:@{address}:{self.network.hosts[0].reached_at(port)}/?{_NO_TLS}"
+        self.servers = [Server([server, *options], self.folder / f"{self.name}.log", "mysql", host)]
         self.restart()
         with self.explain_errors(), closing(self._open()) as connection:
             connection.cursor().execute("CREATE DATABASE dscheck")
         self._database = "dscheck"
+
+    def _prepare_simulation(self) -> list[str]:
+        """Return the options by which root can log in from any address, and that avoid `io_submit`."""
+        file = self.folder / "grant.sql"
+        file.write_text("CREATE USER IF NOT EXISTS root;\nGRANT ALL ON *.* TO root;\n", "utf-8")
+        return [f"--init-file={file}", "--skip-name-resolve", "--innodb-use-native-aio=0"]
 
     def _list_user_options(self, server: Path, data: Path) -> list[str]:
         """Return the user's settings as options, which must have their full names.

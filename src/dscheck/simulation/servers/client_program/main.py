@@ -13,6 +13,7 @@ import sys
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from importlib import import_module
 from itertools import count
 from pathlib import Path
@@ -31,6 +32,8 @@ from dscheck.simulation.servers.refusals import watch_deletions
 _READING_METHODS: Final = ("wait_until", "read_log", "is_started")
 """The methods of a `Server` that need no current copy of the folder."""
 _RECEIVE_BYTES: Final = 1 << 16
+_client_channel: Final = ContextVar[Channel]("client_channel")
+"""The channel whose call a thread serves. Threads that copy their context inherit it."""
 
 
 class _ThreadChannel(Channel):
@@ -69,8 +72,8 @@ class _Dscheck(Peer):
 
     def announce_connection(self, event: str, _: object) -> None:
         """An audit hook, by which the diagram can show a connection as that of the right client."""
-        if event == "socket.connect" and hasattr(self._thread, "channel"):
-            self._thread.channel.send(b"")
+        if event == "socket.connect" and (channel := _client_channel.get(None)):
+            channel.send(b"")
 
     def dispatch(self) -> None:
         buffer = bytearray()
@@ -83,6 +86,7 @@ class _Dscheck(Peer):
 
     def _work(self, channel: _ThreadChannel) -> None:
         self._thread.channel = channel
+        _client_channel.set(channel)
         try:
             while True:
                 self.serve(channel)
