@@ -261,3 +261,4 @@ def test_the_same_class_is_simulated(arguments: str, summary: str, tmp_path: Pat
     name, *words = f"{arguments} {options}".split()
     result = dscheck("record", f"{library_system.__file__}:{name}", *words, "--into", tmp_path / "run")
     assert summary in result.output, result.output
+    assert "the client library sends no write twice" in result.output

@@ -205,6 +205,7 @@ def test_own_restart_is_refused_with_crashes() -> None:
     [
         ("sqlite --simulate", "it runs inside dscheck's process"),
         ("redis://localhost --simulate", "name a system, not a URL"),
+        ("s3 --simulate", "dscheck starts no server for it"),
         ("etcd --simulate --nodes 3 --fault failover", "it does not support promoting a replica"),
         ("etcd --simulate --fault slow-disk", "the fault slow-disk is not simulated"),
         ("etcd --simulate --workload bank", "etcd does not support SQL workloads"),
@@ -255,3 +256,10 @@ def test_system_comes_back_after_a_crash_and_repeats(system: str, options: dict[
     else:
         assert not result.differing
     assert (result.caveats.was_preempted, result.caveats.system_calls) == (False, set())
+
+
+@pytest.mark.parametrize("system", [system_param(name) for name in ("mariadb", "kafka", "rabbitmq")])
+@supervised
+def test_system_with_a_driver_runs_in_the_client_program_and_repeats(system: str) -> None:
+    result = simulate_system(system, seconds=1, runs=1)
+    assert (result.verdict, result.repeated, result.differing) == (Verdict.HOLDS, 1, ()), str(result)

@@ -64,6 +64,7 @@ from dscheck.recording.systems import SYSTEMS, format_system_source
 from dscheck.recording.systems.databases.schema import SchemaLeftError
 from dscheck.recording.systems.findings import FindingError
 from dscheck.recording.systems.invalid import raise_if_invalid
+from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, Session, System
 from dscheck.recording.workloads import WORKLOADS, get_workload_name
 from dscheck.recording.workloads.workload import Progress, Workload, has_final_read, is_built_in
@@ -321,7 +322,9 @@ class Run:
             )
             warnings = (NO_FINAL_READ,) if self.faults and not rules.has_final_read else ()
             account = redact_account(account, self._redact) + Account(
-                warnings=warnings, allow_vacuous=self.allow_vacuous
+                assumptions=list_assumptions(type(database)),
+                warnings=warnings,
+                allow_vacuous=self.allow_vacuous,
             )
             store_account(account, history, failures, findings)
             self._save_plan(history.parent, Plan(self.seed, tuple(harness.list_fault_steps())))

@@ -120,7 +120,7 @@ class _Keys(KeysView[Any]):
     """The keys of a table. Like the views of a dict, all three views are reversible."""
 
     _mapping: Any
-    __class__ = property(lambda _: type({}.keys()))  # type: ignore[assignment]
+    __class__ = property(lambda _: type({}.keys()))
 
     def __reversed__(self) -> Iterator[Any]:
         return (key for key in reversed(self._mapping))
@@ -128,7 +128,7 @@ class _Keys(KeysView[Any]):
 
 class _Values(ValuesView[Any]):
     _mapping: Any
-    __class__ = property(lambda _: type({}.values()))  # type: ignore[assignment]
+    __class__ = property(lambda _: type({}.values()))
 
     def __iter__(self) -> Iterator[Any]:
         if type(self._mapping) is not TrackedTable:  # a deep copy of this view has a plain dict
@@ -141,7 +141,7 @@ class _Values(ValuesView[Any]):
 
 class _Items(ItemsView[Any, Any]):
     _mapping: Any
-    __class__ = property(lambda _: type({}.items()))  # type: ignore[assignment]
+    __class__ = property(lambda _: type({}.items()))
 
     def __iter__(self) -> Iterator[Any]:
         if type(self._mapping) is not TrackedTable:  # a deep copy of this view has a plain dict

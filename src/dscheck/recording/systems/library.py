@@ -17,7 +17,7 @@ from dscheck.recording.systems.invalid import raise_if_invalid
 from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
 from dscheck.recording.systems.lost_reply import MARKED_VALUE, LostReplyProxy
 from dscheck.recording.systems.node import CLIENT_PORT, Node, create_node
-from dscheck.recording.systems.system import NoEffect, NotLeader, open_connection
+from dscheck.recording.systems.system import NoEffect, NotLeader, System, open_connection
 
 _RETRY_SECONDS: Final = 0.1
 _QUICK_RETRIES: Final = 20
@@ -343,6 +343,12 @@ class LibrarySystem(CommandSystem):
         replies: list[bool] = []
         self._try(node, lambda session: replies.append(bool(session.run("is_leader"))))
         return replies[0] if replies else None
+
+
+def list_assumptions(system: type[System]) -> tuple[str, ...]:
+    """Return what a verdict on a system assumes of its client. The first check sees only some retries."""
+    is_unknown = issubclass(system, LibrarySystem) and not system.retries_safely
+    return ("the client library sends no write twice",) if is_unknown else ()
 
 
 def _run_hook(name: str, session: LibrarySession, arguments: Sequence[object] = ()) -> str | None:

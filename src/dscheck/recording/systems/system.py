@@ -196,7 +196,7 @@ class System(ABC, metaclass=aliases.Overridable):
     _chosen_program: str | Path | None = None
     """The user's `--program`."""
     _simulated_driver: ClassVar[str] = "socket"
-    """The `driver` that `record --simulate` requires: one whose connections go through `Host.connect`."""
+    """The `driver` whose connections go through `Host.connect`. Any other needs the client program."""
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)

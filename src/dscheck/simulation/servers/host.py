@@ -10,6 +10,8 @@ from pathlib import Path
 from shutil import rmtree
 from tempfile import mkdtemp
 
+from dscheck.common.errors import DscheckError
+from dscheck.recording.runtime import get_runtime
 from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.supervised import SupervisedHost, UnsupportedError
 
@@ -22,6 +24,10 @@ class ServerHost(SupervisedHost):
     """
 
     def __init__(self) -> None:
+        if get_runtime().is_simulated:  # the client program is importing the user's script
+            raise DscheckError(
+                "it starts a simulation while it is imported; put that below `if __name__ == '__main__':`"
+            )
         super().__init__(Program(("/bin/sh",), {}))  # a placeholder: each machine gets its own program
         if not self.is_isolated:
             self.close()

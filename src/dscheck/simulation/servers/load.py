@@ -70,7 +70,8 @@ class _DescribingRecorder(SimulatedRecorder):
             words = [name, *([] if value is None else [format_value(value)])]
             self._describe(" ".join(words if key is None else [*words, f"key={format_value(key)}"]))
         elif name == "txn" and kind != "invoke":  # its reads and writes are known only at its end
-            self._describe(f"txn {format_value(value)}")
+            text = format_value(value)
+            self._describe("txn that ended before its first access" if text == "[]" else f"txn {text}")
 
     def _describe(self, call: str) -> None:
         earlier = self.descriptions.get(self.step)

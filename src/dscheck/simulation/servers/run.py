@@ -35,6 +35,7 @@ from dscheck.recording.processes import limit_starts
 from dscheck.recording.run import build_header
 from dscheck.recording.steps import list_steps
 from dscheck.recording.systems.findings import FindingError
+from dscheck.recording.systems.library import list_assumptions
 from dscheck.recording.systems.system import NoEffect, System
 from dscheck.recording.workloads.workload import Workload, has_final_read
 from dscheck.simulation.envelopes import SETUP_CLIENT
@@ -64,6 +65,7 @@ _SEPARATE_DISKS: Final = "no node reads a file that another writes"
 
 A file that several nodes write is detected and refused, but one that another node only reads is not detected.
 """
+_HIDDEN_FILES: Final = "no step looks for a file that a server writes"
 _MOVE_TO_SESSION: Final = "a workload must leave that to a method of its session"
 _MAX_STARTS: Final = 10
 """The setup may wait for several starts. So its time limit is `init_timeout` times this."""
@@ -92,6 +94,7 @@ def execute_on_servers(
 ) -> Run:
     """Execute a plan, without checking its history. `deadline` is a value of `time.monotonic()`.
 
+    If a system in dscheck's process turns out to need the client program, the run begins again with that.
     Raises DscheckError if the system does not start, or cannot be simulated.
     """
     plan.validate(settings)
@@ -224,7 +227,7 @@ class _ServerExecution(Execution):
         world.clients = load = ServerLoad(
             world, system, workload, started.header, number_further_calls(settings, plan), half_open
         )
-        self._half_open = half_open
+        self._half_open, self._client_assumptions = half_open, list_assumptions(system.__class__)
         rules = RecoveryRules(
             timeout=settings.recovery_timeout,
             has_final_read=has_final_read(workload),
@@ -237,9 +240,12 @@ class _ServerExecution(Execution):
 
     def _build_account(self) -> Account:
         """Return what the run covered and assumed, for its report."""
-        has_peers = len(self._world.nodes) > 1
-        disks = Account(assumptions=(_SEPARATE_DISKS,) if has_peers else ())
-        return super()._build_account() + disks + self._half_open.account
+        assumptions = list(self._client_assumptions)
+        if len(self._world.nodes) > 1:
+            assumptions.append(_SEPARATE_DISKS)
+        if self._world.settings.own_steps:
+            assumptions.append(_HIDDEN_FILES)
+        return super()._build_account() + Account(assumptions=tuple(assumptions)) + self._half_open.account
 
     def _run_phases(self) -> None:
         try:
