@@ -269,3 +269,13 @@ def test_a_group_names_every_anomaly_behind_its_levels() -> None:
     """Write skew alone does not violate snapshot isolation, so G-single must be named too."""
     report = str(verify(overlapping(["y+8"], ["x+4 y=[8] x=[4]"], ["y=[] x+3"])))
     assert "G2-item (write skew), G-single: violates repeatable-read, snapshot-isolation" in report
+
+
+@pytest.mark.parametrize(("level", "first"), [("at-least-once", "lost"), ("at-most-once", "duplicate")])
+def test_an_anomaly_that_the_requested_level_allows_is_not_the_first(level: str, first: str) -> None:
+    calls = [("enqueue", 1, None), ("enqueue", 2, None), *(("dequeue", None, job) for job in (1, 1, None))]
+    history = build_sequential(*(("ann", *call) for call in calls))
+    both = verify(history, consistency=["at-least-once", "at-most-once"])
+    report = str(replace(both, requested_levels=(level,)))
+    names = re.findall(r"(?m)^  (lost|duplicate) \(", report)
+    assert (names[0], len(names)) == (first, 2)

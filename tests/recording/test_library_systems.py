@@ -19,6 +19,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.recording import LibrarySystem, NoEffect, Run, faults, load_workload_class
 from dscheck.recording.network.namespaces import NamespaceNetwork
 from dscheck.recording.network.proxies import ProxyNetwork
+from dscheck.recording.processes import Server
 from dscheck.recording.systems.library_session import LibrarySession, UnknownOutcomeError
 from recording import library_system
 from recording.available import require_network
@@ -189,6 +190,33 @@ def few_attempts(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_wrong_class_is_refused_at_the_start(members: dict[str, Any], message: str) -> None:
     with pytest.raises(DscheckError, match=message), define(Store, **members).started():
         pass
+
+
+@pytest.mark.parametrize(
+    ("has_ended", "end"),
+    [
+        (False, "for a write. The client's last error: refused. From the log: error: new; to wait longer"),
+        (True, "error: new (its first error: error: old). The client's last error: refused"),
+    ],
+)
+def test_a_failed_start_names_the_latest_errors(
+    has_ended: bool, end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "log").write_text("error: old\n\x1b[31merror\x1b[0m: new\nwaiting\n", "utf-8")
+    monkeypatch.setattr(Server, "_has_ended", False)
+
+    def try_once(condition: Any, _: float) -> bool:
+        condition()
+        monkeypatch.setattr(Server, "_has_ended", has_ended)
+        return has_ended
+
+    monkeypatch.setattr("dscheck.recording.processes.wait_until", try_once)
+    system = define()(tmp_path)
+    system.servers.append(Server(["node"], tmp_path / "log"))
+    monkeypatch.setattr(system, "_try", lambda *_: "refused")
+    with pytest.raises(DscheckError) as caught:
+        system._repeat([0], "a write", lambda _: None)
+    assert end in str(caught.value)
 
 
 @pytest.mark.slow

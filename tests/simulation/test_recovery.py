@@ -53,6 +53,12 @@ def test_the_account_names_the_option_for_slow_replicas() -> None:
     assert "settle" in assumption
 
 
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_a_single_node_has_no_replicas(nodes: int) -> None:
+    (assumption,) = FakeHost(Slow).run(CALL, workload="broadcast", nodes=nodes).account.assumptions
+    assert ("replicas" in assumption) == (nodes > 1)
+
+
 @pytest.mark.sampled(4)
 @pytest.mark.parametrize("workload", ["echo", "broadcast"])
 @pytest.mark.parametrize(("ignored", "doubts"), [(3, 0), (1000, 1)])

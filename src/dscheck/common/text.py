@@ -33,6 +33,11 @@ _UNBREAKABLE: Final = re.compile(
 """Matches a word, or words that must stay on one line to be copied, with the spaces in front."""
 
 
+def remove_colours(text: str) -> str:
+    """Remove the escape sequences by which a program colours its output."""
+    return re.sub(r"\x1b\[[0-9;]*m", "", text)
+
+
 def escape_unprintable(text: str) -> str:
     r"""Replace unprintable characters with escapes such as `\x1b`, `\n` and `\u202e`.
 

@@ -233,7 +233,7 @@ class Verification(Outcome):
         """
         if self.abort_reason:
             return Report(self.sentence(), self.verdict, [])
-        groups = group_anomalies(self.level_results)
+        groups = group_anomalies(self.level_results, self.requested_levels)
         evidence = format_evidence(self.history, groups)
         # With an obstacle, and without an anomaly or an ambiguity, all levels are undecided for the same
         # reason. Their table would then add nothing.

@@ -216,8 +216,9 @@ class Recovery:
         rules = self._rules
         assumptions = [_ABSENT] if self._nodes.list_absent() else []
         if self._has_settled and rules.settle:
+            event = "the replicas caught up" if len(self._nodes.names) > 1 else "all writes became visible"
             assumptions.append(
-                f"the replicas caught up in the {rules.settle / SECOND:g} s without faults or calls before "
+                f"{event} in the {rules.settle / SECOND:g} s without faults or calls before "
                 f"the final reads{rules.settle_advice}"
             )
         doubts = list(self._find_unread_data())

@@ -38,6 +38,7 @@ from typing import IO, Any, Final, Self, cast
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
+from dscheck.common.text import remove_colours
 from dscheck.recording import supervisor
 from dscheck.recording.network.hosts import Host
 from dscheck.recording.runtime import get_runtime, monotonic, sleep
@@ -199,7 +200,11 @@ class Server:
             self._should_run, self._start_failure = False, problem
             self.kill()
         name = Path(self._command[0]).name
-        raise error_type(f"{name} {problem}: {find_error_line(self.read_log())}{advice}")
+        log = self.read_log()
+        first, quote = find_error_line(log), find_error_line(log, last=True)
+        if error_type is DscheckError and first != quote:  # the last error may only say that it exits
+            quote += f" (its first error: {first})"
+        raise error_type(f"{name} {problem}: {quote}{advice}")
 
     def read_log(self) -> str:
         """Return the server's output so far."""
@@ -439,11 +444,13 @@ def find_free_port() -> int:
     return get_runtime().find_free_port()
 
 
-def find_error_line(output: str) -> str:
-    """Return the first line of a program's output that mentions an error, or else the last line."""
+def find_error_line(output: str, *, last: bool = False) -> str:
+    """Return the first (or `last`) line of an output that mentions an error, or else its last line."""
+    output = remove_colours(output)
     without_java_frames = [line for line in output.strip().splitlines() if not line.startswith("\tat ")]
     lines = without_java_frames or ["it printed nothing"]
-    return next((line for line in lines if re.search("error|fatal", line, re.IGNORECASE)), lines[-1])
+    errors = [line for line in lines if re.search("error|fatal", line, re.IGNORECASE)] or lines[-1:]
+    return errors[-1 if last else 0]
 
 
 @contextmanager

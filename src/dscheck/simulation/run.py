@@ -176,6 +176,11 @@ class Execution:
             messages=world.network.messages,
             faults=self._nemesis.faults,
             step_descriptions=list(self._describe(plan.steps)),
+            struck_steps=frozenset(
+                injection.step
+                for injection in self._nemesis.injections
+                if injection.fault and (injection.has_struck or injection.fault.error)
+            ),
             skipped_calls=sum(
                 isinstance(step, CallStep) and step.number in world.clients.unstarted for step in plan.steps
             ),

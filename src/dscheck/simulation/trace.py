@@ -21,7 +21,7 @@ from typing import Final, Literal, NamedTuple
 
 from dscheck.common.account import Account, Doubt
 from dscheck.harness.environment import Fault
-from dscheck.harness.plan import Plan
+from dscheck.harness.plan import Plan, Step
 from dscheck.simulation.machines.machine import Caveats, Chunk
 from dscheck.simulation.settings import Settings
 
@@ -114,6 +114,8 @@ class Run:
     faults: Sequence[Fault]
     step_descriptions: Sequence[str]
     """One for each step of the plan, without its time."""
+    struck_steps: frozenset[Step] = frozenset()
+    """The plan's faults that took effect, or may have."""
     skipped_calls: int = 0
     """The number of the plan's calls that found no idle client."""
     log_chunks: Mapping[str, Sequence[Chunk]]

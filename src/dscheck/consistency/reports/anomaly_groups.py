@@ -67,10 +67,11 @@ class AnomalyGroup:
         return select_weakest(self.levels)
 
 
-def group_anomalies(results: Sequence[LevelResult]) -> list[AnomalyGroup]:
+def group_anomalies(results: Sequence[LevelResult], requested: Collection[str] = ()) -> list[AnomalyGroup]:
     """Group all anomalies.
 
-    Groups that violate a new level come first, then those with short explanations, then those of weak levels.
+    Groups that violate a new level come first, then those that violate a `requested` level, then those with
+    short explanations, then those of weak levels.
     """
     groups: list[AnomalyGroup] = []
     violated: set[str] = set()
@@ -86,7 +87,11 @@ def group_anomalies(results: Sequence[LevelResult]) -> list[AnomalyGroup]:
         violated.update(levels)
         group.anomalies.append(anomaly)
         group.levels = [result.level for result in results if result.level in {*group.levels, *levels}]
-    return sorted(groups, key=lambda group: not group.breaks_new_level)
+
+    def is_allowed(group: AnomalyGroup) -> bool:
+        return not any(_are_implied_violations([level], group.levels) for level in requested)
+
+    return sorted(groups, key=lambda group: (not group.breaks_new_level, is_allowed(group)))
 
 
 def deduplicate_anomalies(results: Iterable[LevelResult]) -> list[Anomaly]:

@@ -236,7 +236,14 @@ class LibrarySystem(CommandSystem):
             if not (distinct := dict.fromkeys(filter(None, problems.values()))):
                 raise
             last = "; ".join(f"{problem:.500}" for problem in distinct)
-            raise DscheckError(f"{error}. The client's last error: {last}") from error
+            # If the server is still running, the line of its log may be old and harmless, so it comes last.
+            problem, timeout, log_line = str(error).partition(f" for {goal}: ")
+            message = (
+                f"{problem} for {goal}. The client's last error: {last}. From the log: {log_line}"
+                if timeout
+                else f"{error}. The client's last error: {last}"
+            )
+            raise DscheckError(message) from error
         return next(node for node, problem in problems.items() if problem is None)
 
     def _probe(self, session: LibrarySession) -> None:

@@ -169,7 +169,8 @@ def _find_witness_intervals(verification: Verification) -> dict[str, dict[range,
     An interval excludes its end, when the client may already send its next request. But it always includes
     its beginning, even if the call took no time.
     """
-    history, groups = verification.history, group_anomalies(verification.level_results)
+    history = verification.history
+    groups = group_anomalies(verification.level_results, verification.requested_levels)
     intervals: dict[str, dict[range, str]] = defaultdict(dict)
     if groups and history.invoke_time is not None and history.return_time is not None:
         for row in groups[0].operations:

@@ -11,22 +11,25 @@ import json
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import groupby
 from typing import Any, Final
 
 from dscheck.common.formatting import join_first, join_with_and, plural, shorten
 from dscheck.common.report.tree import Block, Fact, Paragraph, Preformatted, Row, Table
 from dscheck.common.text import Line
 from dscheck.consistency.verification import Verification
-from dscheck.harness.plan import SECOND, FaultStep, Plan
+from dscheck.harness.plan import SECOND, FaultStep, Plan, Step
 from dscheck.simulation.rpc import quote
 from dscheck.simulation.search.starting import quote_log
 from dscheck.simulation.search.trial import Trial
-from dscheck.simulation.search.witness import list_witness_rows, list_witness_times
+from dscheck.simulation.search.witness import find_failure_time, list_witness_rows, list_witness_times
 from dscheck.simulation.trace import Run, list_struck_kinds
 from dscheck.simulation.workloads import WorkloadFactory
 
 _SHOWN_STEPS: Final = 20
 """The report shows at most so many calls, and as many faults."""
+_LAST_FAULTS: Final = 3
+"""It also shows so many of the last faults that struck before the failure."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -79,8 +82,7 @@ def explain_failure(failure: FailedRun, trial: Trial, workload: WorkloadFactory)
     """Yield the steps of the failed trial, and then the failed node's log or the witness."""
     run = failure.run
     yield _tabulate_steps(trial)
-    # A wrong result is also listed among the anomalies of the history, so it is shown there if possible.
-    if run.failure and (run.failure.kind != "wrong result" or failure.verification is None):
+    if run.failure and _shows_log(trial):
         yield Paragraph(run.failure.text, "bad")
         yield Preformatted([Line("note", f"  {line}") for line in quote_log(run, run.failure.node)])
     elif failure.verification is not None:
@@ -89,6 +91,13 @@ def explain_failure(failure: FailedRun, trial: Trial, workload: WorkloadFactory)
         if workload.source == "lin-kv":
             for text in _describe_restated_calls(run, failure.verification):
                 yield Paragraph(text, "note")
+
+
+def _shows_log(trial: Trial) -> bool:
+    """Whether the report explains the failure by a node's log, and not by a witness."""
+    failure = trial.run.failure
+    # A wrong result is also listed among the anomalies of the history, so it is shown there if possible.
+    return failure is not None and (failure.kind != "wrong result" or trial.check.verification is None)
 
 
 def list_fault_facts(failure: FailedRun) -> Iterator[Fact]:
@@ -115,26 +124,41 @@ def list_fault_facts(failure: FailedRun) -> Iterator[Fact]:
         yield Fact("late replies", f"to requests from before a restart: {join_first(late)}")
 
 
+def _select_steps(trial: Trial) -> set[Step]:
+    """Return the steps that are nearest in time to the witness or, if a node failed, to the end of the run.
+
+    Among faults, those that struck before the failure are preferred, and those that never struck come last.
+    """
+    run = trial.run
+    end = run.simulated_time - run.start_time
+    anchors = {end} if _shows_log(trial) else list_witness_times(trial, list_witness_rows) or {end}
+    reached = [step for step in run.plan.steps if run.start_time and step.time <= end]
+    failure_time = find_failure_time(trial, list_witness_rows)
+    suspects = [step for step in reached if step in run.struck_steps and step.time <= failure_time]
+    reached.sort(key=lambda step: min(abs(step.time - anchor) for anchor in anchors))
+    faults = [step for step in reached if isinstance(step, FaultStep)]
+    faults.sort(key=lambda step: (step not in run.struck_steps, step.time > failure_time))
+    calls = [step for step in reached if not isinstance(step, FaultStep)]
+    return {*suspects[-_LAST_FAULTS:], *faults[:_SHOWN_STEPS], *calls[:_SHOWN_STEPS]}
+
+
 def _tabulate_steps(trial: Trial) -> Table:
-    """Return the steps that are nearest in time to the witness or, without one, to the end of the run.
+    """Return the selected steps, with a note wherever others are left out.
 
     The times of steps count from `start_time`, when all nodes were initialised. That is 0 if they never were,
     and then no step ran. The table adds `start_time`, so that its times agree with those of the history.
     """
-    run, rows = trial.run, []
-    end = run.simulated_time - run.start_time
-    anchors = list_witness_times(trial) or {end}
-    reached = [step for step in run.plan.steps if run.start_time and step.time <= end]
-    reached.sort(key=lambda step: min(abs(step.time - anchor) for anchor in anchors))
-    faults = [step for step in reached if isinstance(step, FaultStep)]
-    calls = [step for step in reached if not isinstance(step, FaultStep)]
-    shown = {*faults[:_SHOWN_STEPS], *calls[:_SHOWN_STEPS]}
-    for step, description in zip(run.plan.steps, run.step_descriptions, strict=True):
-        if step in shown:
-            cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
-            rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
-    if hidden := len(run.plan.steps) - len(rows):
-        rows.append(Row(["", f"{plural(hidden, 'step')} not shown; a saved plan.json has all"], "note"))
+    run, shown, rows = trial.run, _select_steps(trial), []
+    advice = "; a saved plan.json has all"
+    pairs = zip(run.plan.steps, run.step_descriptions, strict=True)
+    for is_shown, group in groupby(pairs, key=lambda pair: pair[0] in shown):
+        if is_shown:
+            for step, description in group:
+                cells = [f"{(run.start_time + step.time) / SECOND:.3f} s", shorten(description, 200)]
+                rows.append(Row(cells, "warning" if isinstance(step, FaultStep) else "plain"))
+        else:
+            rows.append(Row(["", f"{plural(len(list(group)), 'step')} not shown{advice}"], "note"))
+            advice = ""
     if run.faults and run.recovery_time < run.simulated_time:
         rows.append(
             Row([f"{run.recovery_time / SECOND:.3f} s", "recovery phase, with its own calls"], "note")

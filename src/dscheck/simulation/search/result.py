@@ -66,7 +66,7 @@ class Simulation(Outcome):
     """What the program did that the simulation does not cover, such as unknown system calls."""
     statistics: Statistics
     simulated_seconds: float
-    """Summed over the seeds, without second runs and shrinking."""
+    """Summed over the seeds, including unfinished ones, but without second runs and shrinking."""
     seconds: float
     stop: str = ""
     """`time` or `interrupted`, if that ended the work early."""
@@ -228,6 +228,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         account = replace(account, untested=doubts, allow_vacuous=False)
     elif tally.has_failure:  # a worker found the example to fail, and the second check here did not
         raise DscheckError("two checks of the same history disagree: a specification must be deterministic")
+    unfinished_time = 0 if failure else sum(tally.unfinished.values())
     return Simulation(
         runs=tally.passed,
         failure=failure,
@@ -239,7 +240,7 @@ def build_result(runner: Runner, tally: Tally, example: Trial | None, seconds: f
         account=account,
         caveats=tally.caveats,
         statistics=tally.statistics,
-        simulated_seconds=tally.simulated_time / SECOND,
+        simulated_seconds=(tally.simulated_time + unfinished_time) / SECOND,
         seconds=seconds,
         _setup=runner.setup,
         _example=example,

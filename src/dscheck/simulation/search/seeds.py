@@ -117,6 +117,7 @@ def search_seeds(
     """
     waiting: dict[int, Summary] = {}  # the runs that have ended before one with a lower seed
     first, is_out_of_time = seeds.range.start, False
+    tally.first_seed = first
     try:
         with closing(run(seeds)) as summaries:
             for summary in summaries:

@@ -265,7 +265,7 @@ class _Search:
     def _report_progress(self) -> None:
         if self._progress:
             counters = {"runs": self._tally.total, "seconds": self._budget.elapsed()}
-            if self._shrinker:
+            if self._shrinker and self._request.shrink:
                 counters["steps"] = len(self._shrinker.best.run.plan.steps)
             self._progress(counters)
 

@@ -7,12 +7,19 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from dscheck.common.errors import DscheckError
-from dscheck.common.formatting import shorten
+from dscheck.common.formatting import plural, shorten
 from dscheck.common.option_names import format_option
-from dscheck.common.text import escape_unprintable
+from dscheck.common.text import escape_unprintable, remove_colours
 from dscheck.simulation.trace import Message, Run
 
 _QUOTED_LINES: Final = 20
+_DUMP_LINE: Final = re.compile(r"\s|#\d+ |\w+ +0x")
+"""The start of a stack frame, or of a line of a register dump."""
+_CAUSE: Final = re.compile(
+    r"Segmentation fault|\bSIG(SEGV|BUS|ILL|FPE|ABRT)\b|Assertion|panicked at|^(panic|fatal error): "
+    r"|\w(Exception|Error)(:|$)"
+)
+"""What a line says that names the cause of a crash."""
 _NOT_IN_ARGUMENTS: Final = re.compile(r"[\0\ud800-\udc7f\udd00-\udfff]")
 """NUL and lone surrogates, except for U+DC80 to U+DCFF, by which Python represents bytes that are not UTF-8.
 """
@@ -70,10 +77,30 @@ def require_start(run: Run, name: str) -> None:
 
 
 def quote_log(run: Run, node: str) -> list[str]:
-    """Return the last lines of a node's log, indented."""
+    """Return an excerpt of a node's log, indented."""
     return quote_lines(run.logs.get(node, b""))
 
 
 def quote_lines(log: bytes) -> list[str]:
-    lines = log.decode(errors="replace").splitlines()[-_QUOTED_LINES:]
-    return [f"  log: {shorten(line.expandtabs(4), 300)}" for line in lines] or ["  its log is empty"]
+    """Return the end of a log. If that is a dump, the excerpt begins at the line that names its cause."""
+    lines = remove_colours(log.decode(errors="replace")).splitlines()
+    if (cause := _find_earlier_cause(lines)) is None:
+        return _quote(lines[-_QUOTED_LINES:]) or ["  its log is empty"]
+    half = _QUOTED_LINES // 2
+    lines = lines[max(0, cause - 1) :]  # the line before it often says what the program was doing
+    gap = f"  {plural(len(lines) - 2 * half, 'line')} not shown"
+    return [*_quote(lines[:half]), gap, *_quote(lines[-half:])]
+
+
+def _find_earlier_cause(lines: Sequence[str]) -> int | None:
+    """If a log ends in a dump whose cause precedes the usual excerpt, return the index of that line."""
+    if sum(bool(_DUMP_LINE.match(line)) for line in lines[-_QUOTED_LINES:]) < _QUOTED_LINES // 4:
+        return None
+    for index in reversed(range(len(lines))):
+        if _CAUSE.search(lines[index]) and not _DUMP_LINE.match(lines[index]):
+            return index if index < len(lines) - _QUOTED_LINES else None
+    return None
+
+
+def _quote(lines: Sequence[str]) -> list[str]:
+    return [f"  log: {shorten(line.expandtabs(4), 300)}" for line in lines]

@@ -21,8 +21,10 @@ something, such as a message or a running program.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Final, Literal
 
 from dscheck.common.account import Account, Doubt, Exercise, Omission
@@ -42,6 +44,9 @@ from dscheck.simulation.trace import Run
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
 _NAMED_FILES: Final = 20
+_ROUTE: Final = "a route to "
+"""In `Caveats.withheld`, this precedes an address outside the simulated network."""
+_RESOLVER_FILE: Final = Path("/etc/resolv.conf")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -106,6 +111,8 @@ class Tally:
         """The runs that drew many calls, and then reached a limit."""
         self.unfinished: dict[int, int] = {}
         """The simulated time of each run that the time limit ended."""
+        self.first_seed = 0
+        """A lower seed is run only so that later ones can vary it."""
         self.differing: list[int] = []
         """The seeds whose second run differed from the first."""
         self.difference: Difference | None = None
@@ -183,6 +190,8 @@ class Tally:
             seed, time = min(self.unfinished.items())
             count, progress = len(self.unfinished), format_duration(time / SECOND)
             reason = f"the time limit ended run {seed} after {progress} of simulated time"
+            if seed < self.first_seed:
+                reason += f"; runs before {self.first_seed} are executed only because later ones vary them"
             yield Omission(plural(count, "unfinished run"), count, reason, ignored=True)
         if self.too_large:
             seed, doubt = next(iter(self.too_large.items()))
@@ -278,10 +287,29 @@ def _list_assumptions(runner: Runner, caveats: Caveats) -> Iterator[str]:
                 yield "under power, creating, renaming and deleting a file are durable at once"
             else:
                 yield "under power, a deletion or any sync makes all earlier creations and renames durable"
-    if caveats.withheld:
-        yield f"the kernel does not offer {', '.join(sorted(caveats.withheld))}"
+    yield from _describe_withheld(caveats.withheld)
     if not runner.host.is_isolated:
         yield "the nodes share no files or sockets (they were not isolated)"
+
+
+def _describe_withheld(withheld: set[str]) -> Iterator[str]:
+    routes = {entry for entry in withheld if entry.startswith(_ROUTE)}
+    if features := withheld - routes:
+        yield f"the kernel does not offer {', '.join(sorted(features))}"
+    if routes:
+        name_servers = _list_name_servers()
+        addresses = [
+            f"{address} (the name server, so DNS lookups fail)" if address in name_servers else address
+            for address in sorted(route.removeprefix(_ROUTE) for route in routes)
+        ]
+        yield f"addresses outside the simulation are unreachable: {', '.join(addresses)}"
+
+
+def _list_name_servers() -> list[str]:
+    try:
+        return re.findall(r"(?m)^nameserver[ \t]+(\S+)", _RESOLVER_FILE.read_text("utf-8", errors="replace"))
+    except OSError:
+        return []
 
 
 def _describe_caveats(caveats: Caveats, runner: Runner) -> Iterator[str]:

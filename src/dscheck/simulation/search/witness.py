@@ -1,6 +1,11 @@
-"""Find the operations that show a trial's violation, for its report and for shrinking."""
+"""Find the operations that show a trial's violation, for its report and for shrinking.
+
+A *witness* is the history's rows of the operations that show one anomaly.
+"""
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 import numpy as np
 
@@ -9,20 +14,28 @@ from dscheck.consistency.verification import Verification
 from dscheck.histories.history import OK
 from dscheck.simulation.search.trial import Trial
 
+_Witness = Callable[[Verification], list[int]]
+
 
 def list_witness_rows(verification: Verification) -> list[int]:
-    """Return the *witness*: the history's rows of the operations that show the report's first anomaly."""
+    """Return the witness of the report's first anomaly, which violates a requested level."""
+    groups = group_anomalies(verification.level_results, verification.requested_levels)
+    return list(groups[0].operations) if groups else []
+
+
+def _list_simplest_rows(verification: Verification) -> list[int]:
+    """Return the witness that guides shrinking: the one with the shortest explanation, at any level."""
     groups = group_anomalies(verification.level_results)
     return list(groups[0].operations) if groups else []
 
 
-def find_failure_time(trial: Trial) -> int:
+def find_failure_time(trial: Trial, witness: _Witness = _list_simplest_rows) -> int:
     """Return when the failure showed, counted from the start of the plan.
 
     That is when the last operation of the witness ended, or else the run.
     """
     end, verification = trial.run.simulated_time, trial.check.verification
-    if verification is not None and not trial.run.failure and (rows := list_witness_rows(verification)):
+    if verification is not None and not trial.run.failure and (rows := witness(verification)):
         history = verification.history
         if history.invoke_time is not None and history.return_time is not None:
             is_ok = history.outcome[rows] == OK  # another operation may have no end
@@ -30,7 +43,9 @@ def find_failure_time(trial: Trial) -> int:
     return end - trial.run.start_time
 
 
-def list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
+def list_witness_times(
+    trial: Trial, witness: _Witness = _list_simplest_rows, *, whole_keys: bool = False
+) -> set[int]:
     """Return when the operations of the witness began, counted from the start of the plan.
 
     These are the times of the plan's steps that made them. But one step may make several operations in a row,
@@ -40,7 +55,7 @@ def list_witness_times(trial: Trial, *, whole_keys: bool = False) -> set[int]:
     """
     if (verification := trial.check.verification) is None:
         return set()
-    history, rows = verification.history, list_witness_rows(verification)
+    history, rows = verification.history, witness(verification)
     if not rows or history.invoke_time is None or history.return_time is None:
         return set()
     times = history.invoke_time[np.isin(history.key, history.key[rows]) if whole_keys else rows]

@@ -1,0 +1,115 @@
+"""What the report of a simulation selects from a long plan or log, and how it words its limits."""
+
+from __future__ import annotations
+
+import re
+import sys
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from dscheck import Simulation, simulate
+from dscheck.common.limits import Budget
+from dscheck.harness.plan import MILLISECOND, SECOND, CallStep, FaultStep, Plan
+from dscheck.simulation.search import tally, trial
+from dscheck.simulation.search.starting import quote_lines
+from simulation.fake_machines import Echo, FakeHost, Json
+
+
+class Exits(Echo):
+    def on_echo(self, message: Json) -> None:
+        self.machine.caveats.outside_files.add("/home/ann/.cache")
+        self.machine.caveats.withheld.update(["rseq", "a route to 192.0.2.1", "a route to 192.0.2.53"])
+        self.machine.exit_status = 1
+
+
+@pytest.fixture(autouse=True)
+def fake_host(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trial, "SupervisedHost", lambda program: FakeHost(globals()[program.command[-1]]))
+
+
+def run(program: type[Echo], **options: Any) -> Simulation:
+    defaults = {"workers": 1, "seconds": 1, "rate": 5, "runs": 1, "shrink": 0}
+    return simulate("echo", [sys.executable, program.__name__], **defaults | options)
+
+
+@pytest.mark.parametrize(
+    ("seed", "end"), [(0, ")"), (12, "; runs before 12 are executed only because later ones vary them)")]
+)
+def test_unfinished_run_is_explained_and_its_time_is_counted(
+    seed: int, end: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def cut_off(runner: trial.Runner, plan: Plan, budget: Budget) -> None:
+        raise trial.RunCutOff(3 * SECOND)
+
+    monkeypatch.setattr(trial.Runner, "attempt", cut_off)
+    result = run(Echo, seed=seed)
+    assert f"ended run 0 after 3.0 s of simulated time{end}" in str(result)
+    assert "3.0 s simulated in" in str(result)
+
+
+@pytest.mark.parametrize(
+    ("cause", "dump"),
+    [
+        ("java.io.EOFException", "\tat Log.onError: read(Log.java:7)"),
+        ("Segmentation fault", "  rax      0x7e01a0           8257952"),
+        ("panic: index out of range", "main.onError(0x1)\n\t/src/main.go:7"),
+    ],
+)
+def test_log_excerpt_has_the_cause_of_a_dump(cause: str, dump: str) -> None:
+    log = ["OldError: harmless", *["ready"] * 30, cause, *[dump] * 40, "bye"]
+    excerpt = quote_lines("\n".join(log).encode())
+    assert (excerpt[1], excerpt[-1], len(excerpt)) == (f"  log: {cause}", "  log: bye", 21)
+    assert excerpt[10].endswith("lines not shown")
+
+
+def test_log_excerpt_has_no_old_error_and_no_colours() -> None:
+    assert quote_lines(b"OldError: harmless\n" + b"\x1b[1;32mready\x1b[0m\n" * 30) == ["  log: ready"] * 20
+
+
+def test_steps_before_the_failure_are_shown_and_gaps_are_in_place() -> None:
+    result = run(Exits)
+    struck = FaultStep(0, "kill", 1, ("n0",))
+    idle = [FaultStep(time * MILLISECOND, "drop", 1, ("n0",)) for time in range(1, 31)]
+    steps = (struck, *idle, CallStep(SECOND, "n0", 0), CallStep(9 * SECOND, "n0", 1))
+    failed = replace(
+        result.failure.run,
+        plan=Plan(0, steps),
+        step_descriptions=["kill", *["drop"] * 30, "call", "unreached"],
+        struck_steps=frozenset([struck]),
+        start_time=SECOND,
+        simulated_time=2 * SECOND,
+    )
+    report = str(replace(result, _example=replace(result._example, run=failed)))
+    rows = re.findall(r"(?m)^ +(?:[\d.]+ s +(\w+)$|(\d+) steps? not shown)", report)
+    assert list(map("".join, rows)) == ["kill", "11", *["drop"] * 19, "call", "1"]
+
+
+def test_run_knows_which_faults_struck() -> None:
+    example = run(Echo, faults=["kill"], seconds=3, seed=1)._example.run
+    assert len(example.struck_steps) == sum(fault.has_struck for fault in example.faults) > 0
+    assert example.struck_steps <= set(example.plan.steps)
+
+
+@pytest.mark.parametrize("home", ["/home/ann", "/home/an", "/"])
+def test_remedy_names_home_only_for_a_path_below_it(home: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOME", home)
+    assert ("set HOME to the node's folder" in str(run(Exits))) == (home == "/home/ann")
+
+
+def test_name_server_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "resolv.conf").write_text("nameserver 192.0.2.53\n", "utf-8")
+    monkeypatch.setattr(tally, "_RESOLVER_FILE", tmp_path / "resolv.conf")
+    expected = (
+        "does not offer rseq; addresses outside the simulation are unreachable: "
+        "192.0.2.1, 192.0.2.53 (the name server, so DNS lookups fail)"
+    )
+    assert expected in str(run(Exits))
+
+
+def test_progress_shows_no_shrinking_if_that_is_off() -> None:
+    calls: list[Any] = []
+    assert run(Exits, progress=calls.append).failure
+    assert {name for counters in calls for name in counters} == {"runs", "seconds"}
