@@ -204,6 +204,7 @@ nav:
           - explanation/beside-elle.md
           - explanation/staleness.md
           - explanation/lost-writes.md
+      - findings.md
       - benchmarks.md
       - comparison.md
   - Glossary: glossary.md

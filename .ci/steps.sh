@@ -103,8 +103,8 @@ fi
 # -- checks
 
 style() {
-    ruff check src tests benchmarks engine docs/generator
-    ruff format --check src tests benchmarks engine docs/generator
+    ruff check src tests benchmarks examples engine docs/generator
+    ruff format --check src tests benchmarks examples engine docs/generator
 }
 
 types() {

@@ -216,7 +216,7 @@ def test_examples_and_models_import_only_public_names() -> None:
     public = list_public_names()
     internal = [
         f"{file.relative_to(ROOT)}: {module}.{name}"
-        for file in [*DOCUMENTS, *PACKAGE.glob("models/[!_]*/*.py")]
+        for file in [*DOCUMENTS, *PACKAGE.glob("models/[!_]*/*.py"), *ROOT.glob("examples/*.py")]
         for module, name in list_imports(file.read_text("utf-8"))
         if (module, name) not in public and not module.startswith("dscheck.models.")
         if file.parent.name != "design"  # those pages are for maintainers
