@@ -20,7 +20,7 @@ from dscheck.recording.systems.system import System
 
 MOVE_CLASS: Final = "define the class at the top level of a file"
 """The remedy if a class needs the client program, but cannot be imported there."""
-_CONNECTS: Final = re.compile(r"(?<!asyncio\.)\bopen_connection\(|\bhosts?(\[.*\])?\.connect\(")
+_CONNECTS: Final = re.compile(r"(?<!asyncio\.)\bopen_connection\b|\bhosts?(\[.*\])?\.connect\(")
 
 
 class ClassPlace(NamedTuple):
