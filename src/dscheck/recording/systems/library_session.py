@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from numbers import Number
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, ClassVar, Final, Protocol
 
 from dscheck.common.errors import DscheckError
 from dscheck.recording.clients import format_error
@@ -21,11 +21,8 @@ from dscheck.recording.processes import get_start_timeout, wait_until
 from dscheck.recording.systems.call_thread import CallThread
 from dscheck.recording.systems.consumer import Consumer
 from dscheck.recording.systems.interfaces import MissingMethodError, describe_workloads, find_interface
+from dscheck.recording.systems.node import Node
 from dscheck.recording.systems.system import NoEffect
-
-if TYPE_CHECKING:
-    from dscheck.recording.systems.library import LibrarySystem
-    from dscheck.recording.systems.node import Node
 
 _DRAIN_POLL_SECONDS: Final = 0.2
 
@@ -34,10 +31,23 @@ class UnknownOutcomeError(Exception):
     """A call that may or may not have taken effect. Its cause is the library's exception."""
 
 
+class _LibrarySystem(Protocol):
+    """The parts of `LibrarySystem` that a session uses, beside the user's calls."""
+
+    errors: ClassVar[tuple[type[Exception], ...]]
+    timeout_seconds: ClassVar[float]
+    redelivery_seconds: ClassVar[float]
+    _consumers: dict[LibrarySession, None]
+
+    def connect(self, node: Node) -> Any: ...
+
+    def disconnect(self, client: Any) -> Any: ...
+
+
 class LibrarySession(Consumer):
     """One client of the library, which is opened on demand. `run("read", 3)` calls `read(client, 3)`."""
 
-    def __init__(self, system: LibrarySystem, node: Node) -> None:
+    def __init__(self, system: _LibrarySystem, node: Node) -> None:
         self._system, self._node = system, node
         listed: Any = system.errors if isinstance(system.errors, Iterable) else [system.errors]
         self._library_errors: tuple[type[Exception], ...] = (OSError, *listed)
