@@ -65,8 +65,14 @@ def test_same_replica_converges_in_a_longer_wait() -> None:
 
 
 @pytest.mark.usefixtures("short_wait")
-def test_waiting_does_not_excuse_a_write_that_no_node_has() -> None:
-    assert simulate("timeout busy forgetful", recovery_timeout=2).verdict is Verdict.VIOLATED
+def test_write_that_no_final_read_has_may_be_behind_the_connection() -> None:
+    result = simulate("timeout busy forgetful", recovery_timeout=2)
+    assert (result.verdict, "n1 may still catch up" in result.undecided[0]) == (Verdict.UNDECIDED, True)
+
+
+@pytest.mark.exhaustive
+def test_same_write_is_lost_once_the_connection_has_ended() -> None:
+    assert simulate("timeout busy forgetful", recovery_timeout=601).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.exhaustive

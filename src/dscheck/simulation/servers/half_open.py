@@ -23,11 +23,9 @@ from dscheck.common.formatting import format_duration
 from dscheck.common.option_names import format_option
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.doubts.clock_resolution import needs_real_time
-from dscheck.consistency.durability.check import check_durability
 from dscheck.consistency.interpretation.final_reads import LEVELS as FINAL_READ_LEVELS
-from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import LevelResult
-from dscheck.consistency.request import Request
+from dscheck.consistency.levels import DURABLE
 from dscheck.consistency.verification import Verification
 from dscheck.harness.plan import SECOND
 from dscheck.simulation.checking import RunCheck
@@ -39,6 +37,8 @@ _LONGEST_WAIT: Final = 3 * 3600 * SECOND
 _FURTHER_EVENTS: Final = 5_000
 """After the recovery timeout, the wait goes on for this many events. For idle nodes, that is a long time."""
 _HASTENED: Final = "keep-alive may take any time to end a half-open connection (its probes were sent early)"
+LAG_LEVELS: Final = (*FINAL_READ_LEVELS, DURABLE)
+"""A lag can violate these. Even a write that no final read has may be on a node that serves no reads."""
 _SURPLUS_ANOMALIES: Final = ("unexpected", "duplicate")
 """In these, a read has too much, which no lag explains."""
 
@@ -134,13 +134,12 @@ def _may_change_by_waiting(check: RunCheck) -> bool:
 
 
 def _is_only_lag(check: RunCheck) -> bool:
-    """Return whether a violation would go away if some replica caught up with the others."""
+    """Return whether a violation would go away if the nodes that serve reads caught up."""
     verification = check.verification
     if verification is None:
         return False
     for result in _list_violated(verification):
         has_surplus = any(anomaly.name in _SURPLUS_ANOMALIES for anomaly in result.anomalies)
-        if has_surplus or result.level not in FINAL_READ_LEVELS:
+        if has_surplus or result.level not in LAG_LEVELS:
             return False
-    interpretation = interpret(verification.history, Request())
-    return check_durability(interpretation, verification.requested_levels).violation is None
+    return True

@@ -21,7 +21,6 @@ from typing import Any, Final
 
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
-from dscheck.consistency.interpretation.final_reads import LEVELS as FINAL_READ_LEVELS
 from dscheck.consistency.level_result import INTERRUPT_REASON
 from dscheck.consistency.levels import resolve
 from dscheck.harness.plan import Plan, require_range
@@ -39,7 +38,7 @@ from dscheck.simulation.machines.supervised import UnsupportedError
 from dscheck.simulation.recorded_check import check_run, validate_level_names
 from dscheck.simulation.search.trial import CHECK_SECONDS, Setup
 from dscheck.simulation.servers.clocks import substitute_clocks
-from dscheck.simulation.servers.half_open import execute_with_timers
+from dscheck.simulation.servers.half_open import LAG_LEVELS, execute_with_timers
 from dscheck.simulation.servers.host import ServerHost
 from dscheck.simulation.servers.run import execute_on_servers
 from dscheck.simulation.servers.system import SYSTEM_SHAPE, SimulatedSystem
@@ -241,7 +240,7 @@ class ServerSetup(Setup):
         if verification.abort_reason == INTERRUPT_REASON:
             raise KeyboardInterrupt
         if run.may_catch_up:
-            return conclude_check(run, discount_unsettled(verification, FINAL_READ_LEVELS))
+            return conclude_check(run, discount_unsettled(verification, LAG_LEVELS))
         is_unsettled = run.limit or run.recovery_doubts
         return conclude_check(run, discount_unsettled(verification) if is_unsettled else verification)
 
