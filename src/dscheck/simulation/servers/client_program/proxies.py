@@ -1,6 +1,6 @@
 """Calls between two Python processes. Data is copied, and any other object is passed as a `Proxy`.
 
-An exception is copied too, with its text, its causes and the user's line, and is an instance of the same
+An exception is copied too, with its text, its causes and its traceback, and is an instance of the same
 class. If it returns to its own process, as through `__exit__`, it is the original again.
 """
 
@@ -19,10 +19,9 @@ from functools import cache, partialmethod, reduce
 from itertools import count
 from pathlib import PurePath
 from struct import Struct
+from traceback import walk_tb
 from types import MethodDescriptorType, TracebackType, WrapperDescriptorType
 from typing import Any, Final, NamedTuple
-
-from dscheck.common.user_frames import last_user_frame
 
 CONTROL_HOST: Final = 253
 """The last byte of the address to which the control connection leads."""
@@ -36,6 +35,7 @@ _SPECIAL_METHODS: Final = tuple(f"__{name}__" for name in _SPECIAL_NAMES.split()
 _KEPT_ERRORS: Final = 32
 """An original exception keeps its frames alive, and with them their sockets. So only the last ones stay."""
 _MAX_CAUSES: Final = 10
+_RAISE: Final = compile("raise error", "", "exec")
 _REMOTE_NUMBER: Final = "_dscheck_number"
 _TEXT: Final = "_dscheck_text"
 """These two are attributes of an exception's copy."""
@@ -106,8 +106,8 @@ class _Error(NamedTuple):
     error_class: Any
     text: str
     attributes: dict[str, Any]
-    place: tuple[str, int] | None
-    """The file and the number of the last line of the user's code through which it has passed."""
+    frames: list[tuple[str, int]]
+    """The file and the line of each frame. No file is read for them: that takes time, by its path."""
     cause: _Error | None
     is_explicit_cause: bool
 
@@ -216,14 +216,13 @@ class Peer(ABC):
         attributes["args"] = error.args if _is_plain(error.args) else (str(error),)
         if isinstance(error, OSError):
             attributes |= {name: getattr(error, name) for name in ("errno", "strerror")}
-        frame = last_user_frame(error)
         cause = error.__context__ if error.__cause__ is None else error.__cause__
         return _Error(
             number,
             type(error),
             str(error),
             attributes,
-            (frame.filename, frame.lineno or 1) if frame else None,
+            [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)],
             self._copy_error(cause, causes - 1) if cause is not None and causes else None,
             error.__cause__ is not None,
         )
@@ -239,10 +238,12 @@ class Peer(ABC):
         if copy.cause:
             cause = self._rebuild_error(copy.cause)
             setattr(error, "__cause__" if copy.is_explicit_cause else "__context__", cause)
-        if copy.place:  # raising it at that line adds the line to its traceback
-            file, line = copy.place
-            with suppress(BaseException):
-                exec(compile("\n" * (line - 1) + "raise error", file, "exec"), {"error": error})
+        for file, line in reversed(copy.frames):  # raising it at a line adds that to its traceback
+            try:
+                exec(_RAISE.replace(co_filename=file, co_firstlineno=line or 1), {"error": error})
+            except BaseException as raised:
+                if raised is not error:  # Ctrl-C
+                    raise
         return error
 
 
