@@ -6,7 +6,7 @@ from dscheck.recording import LibrarySystem
 
 
 class Beanstalkd(LibrarySystem):
-    errors = (greenstalk.Error, AssertionError)  # it asserts that a reply is complete
+    errors = (greenstalk.Error,)
 
     def command(self, node):
         size = self.server_settings.get("binlog-size", "10485760")
@@ -25,6 +25,8 @@ class Beanstalkd(LibrarySystem):
             job = client.reserve(timeout=0)
         except greenstalk.TimedOutError:
             return None
+        except AssertionError:  # after a kill, the body of an unacknowledged job may be zeros
+            return self.receive(client)
         return job.body, job
 
     def acknowledge(self, client, delivery):
