@@ -169,9 +169,12 @@ class Commands(Urllib):
 
 
 class Sleeping(Urllib):
+    seconds = 1
+
     def start(self):
         before = time.monotonic()
-        time.sleep(50)
+        time.sleep(self.seconds)
+        assert not os.path.exists("/.dockerenv")
         raise LookupError(
             f"slept {time.monotonic() - before:.0f} s in {time.gmtime().tm_year}, {os.environ['NOTE']}"
         )

@@ -156,6 +156,10 @@ class _Program(Runtime):
             import_file(Path(file), module) if file else import_module(module), name
         )
 
+    def set_attributes(self, attributes: Mapping[str, Any]) -> None:
+        for name, value in attributes.items():
+            setattr(self._class, name, value)
+
     def check_deletion(self, path: Path) -> None:
         if self._has_servers and path.is_relative_to(self._folder.path):
             self.dscheck.call_root("check_deletion", path)

@@ -212,8 +212,8 @@ class Peer(ABC):
             self._errors[number] = error
             for old in list(self._errors)[:-_KEPT_ERRORS]:
                 self._errors.pop(old, None)
-        attributes = {name: value for name, value in vars(error).items() if _is_plain(value)}
-        attributes["args"] = error.args if _is_plain(error.args) else (str(error),)
+        attributes = {name: value for name, value in vars(error).items() if is_plain(value)}
+        attributes["args"] = error.args if is_plain(error.args) else (str(error),)
         if isinstance(error, OSError):
             attributes |= {name: getattr(error, name) for name in ("errno", "strerror")}
         cause = error.__context__ if error.__cause__ is None else error.__cause__
@@ -266,8 +266,8 @@ class _Unpickler(pickle.Unpickler):
         return self._rebuild(description)
 
 
-def _is_plain(value: Any) -> bool:
-    return isinstance(value, _DATA) or (type(value) in (tuple, list) and all(map(_is_plain, value)))
+def is_plain(value: Any) -> bool:
+    return isinstance(value, _DATA) or (type(value) in (tuple, list) and all(map(is_plain, value)))
 
 
 @cache

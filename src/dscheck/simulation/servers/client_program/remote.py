@@ -7,6 +7,7 @@ import pwd
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from inspect import getattr_static
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any, Final
@@ -20,7 +21,7 @@ from dscheck.simulation.machines.program import Program
 from dscheck.simulation.machines.server import Entry, User
 from dscheck.simulation.servers.client_program.choice import locate_class
 from dscheck.simulation.servers.client_program.node import ClientNode
-from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST
+from dscheck.simulation.servers.client_program.proxies import CONTROL_HOST, is_plain
 from dscheck.simulation.servers.files import list_changes
 from dscheck.simulation.servers.runtime import SimulatedRuntime
 from dscheck.simulation.servers.segments import format_host
@@ -41,6 +42,8 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
         # A proxy of the user's network could not be reached.
         variables = {name: value for name, value in os.environ.items() if not name.lower().endswith("_proxy")}
         node.peer.call_root("load", place.module, place.name, variables)
+        if not isinstance(target.origin, str):
+            node.peer.call_root("set_attributes", _list_attributes(target.system_class))
         # The time that imports take depends on caches of bytecode, and must not shift the run.
         world.tasks.wait(SECOND - world.events.now % SECOND)
         addresses = [host.address for host in runtime.network.hosts]
@@ -51,6 +54,14 @@ def start_in_program(runtime: SimulatedRuntime, target: SimulatedSystem, *, sync
             target.list_options(syncs=syncs),
         )
         yield node.peer.call_root("start", *options, current_formatter() is format_flag).__enter__()
+
+
+def _list_attributes(system: type[System]) -> dict[str, Any]:
+    """Return the plain attributes of a user's class, which the caller may have changed since its import."""
+    own = (base for base in reversed(system.__mro__) if not base.__module__.startswith("dscheck."))
+    names = (name for base in own for name in vars(base) if not name.startswith("__"))
+    values = {name: getattr_static(system, name) for name in names}
+    return {name: value for name, value in values.items() if is_plain(value)}
 
 
 def _build_program(file: str | None) -> Program:
