@@ -20,7 +20,7 @@ from simulation.fake_machines import Echo, FakeHost, Json
 
 class Exits(Echo):
     def on_echo(self, message: Json) -> None:
-        self.machine.caveats.outside_files.add("/home/ann/.cache")
+        self.machine.caveats.outside_files.add("/users/ann/.cache")
         self.machine.caveats.withheld.update(["rseq", "a route to 192.0.2.1", "a route to 192.0.2.53"])
         self.machine.exit_status = 1
 
@@ -93,10 +93,10 @@ def test_run_knows_which_faults_struck() -> None:
     assert example.struck_steps <= set(example.plan.steps)
 
 
-@pytest.mark.parametrize("home", ["/home/ann", "/home/an", "/"])
+@pytest.mark.parametrize("home", ["/users/ann", "/users/an", "/"])
 def test_remedy_names_home_only_for_a_path_below_it(home: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", home)
-    assert ("set HOME to the node's folder" in str(run(Exits))) == (home == "/home/ann")
+    assert ("set HOME to the node's folder" in str(run(Exits))) == (home == "/users/ann")
 
 
 def test_name_server_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -177,6 +177,7 @@ class RabbitSession(Consumer):
     def __init__(self, system: RabbitMQ, node: int) -> None:
         self._system, self._node = system, node
         self._connection: Any = None
+        self._is_draining = False
 
     @property
     def errors(self) -> tuple[type[BaseException], ...]:
@@ -245,6 +246,12 @@ class RabbitSession(Consumer):
         if len(self._system.consumers) > 1 or self._system.has_jobs():
             raise NoEffect("all remaining jobs are held by other clients")
         return None
+
+    def _begin_drain(self) -> None:
+        """Close the sessions of the other clients, which a simulation keeps open after their last step."""
+        self._is_draining = True
+        for session in [other for other in self._system.consumers if not other._is_draining]:
+            session.close()
 
     def _lacks_queue(self) -> bool:
         """Return whether the queue does not exist.
