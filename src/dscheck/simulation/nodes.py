@@ -153,6 +153,9 @@ class Node:
         """Whether it is running, and has ended its setup."""
         return self._process is not None and not self.setup.unanswered
 
+    def read_log(self) -> bytes:
+        return b"".join(chunk.data for chunk in self.log)
+
     def start(self) -> None:
         """Schedule the start of its program, within the next few milliseconds."""
         fraction, _ = self._random.draw(self._events.now)

@@ -161,13 +161,13 @@ class Execution:
         if failure and failure.kind == "wrong result":
             hints[FINDINGS] = [Finding(VALID_RESULTS, failure.text)]
         elif failure:
-            chunks = world.nodes[failure.node].log if failure.node in world.nodes else ()
-            log = b"".join(chunk.data for chunk in chunks)[-_QUOTED_LOG_BYTES:]
+            node = world.nodes.get(failure.node)
+            log = node.read_log()[-_QUOTED_LOG_BYTES:] if node else b""
             hints[NODE_FAILURES] = [NodeFailure(failure.text, log.decode(errors="replace"))]
         history = world.clients.recorder.to_bytes(hints=hints)
         caveats = Caveats()
-        for node in world.programs.values():
-            caveats.update(node.machine.caveats)
+        for program in world.programs.values():
+            caveats.update(program.machine.caveats)
         plan = self._complete_plan()
         return Run(
             settings=world.settings,

@@ -18,7 +18,7 @@ def keeping_logs(world: ServerWorld, system_name: str) -> Iterator[None]:
     except DscheckError as error:
         if not world.servers:
             raise
-        logs = {name: b"".join(chunk.data for chunk in node.log) for name, node in world.programs.items()}
+        logs = {name: node.read_log() for name, node in world.programs.items()}
         files = {}
         for name, node in world.servers.items():
             with suppress(DscheckError):  # its supervisor may have ended

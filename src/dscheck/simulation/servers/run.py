@@ -192,7 +192,7 @@ def _wait_for_setup(world: ServerWorld, name: str, has_ended: Callable[[], bool]
     except RunEnded as end:
         cause = end.cause
         if isinstance(cause, Failure):
-            log = b"".join(chunk.data for chunk in world.nodes[cause.node].log)
+            log = world.nodes[cause.node].read_log()
             raise StartError(f"{name} cannot start: {cause.text}", *quote_lines(log)) from None
         if cause.kind == "time":
             raise RunCutOff(world.events.now) from None

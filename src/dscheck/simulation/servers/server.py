@@ -107,8 +107,7 @@ class SimulatedServer(Server):
 
     def read_log(self) -> str:
         with suppress(KeyError):  # it has not started
-            chunks = self._runtime.world.nodes[self._node_name].log
-            return b"".join(chunk.data for chunk in chunks).decode(errors="replace")
+            return self._runtime.world.nodes[self._node_name].read_log().decode(errors="replace")
         return ""
 
     @property

@@ -154,7 +154,7 @@ class ClientNode(TcpNode):
         return MIN_LOOKAHEAD
 
     def _handle_exit(self, process: Process, time: int, status: int) -> None:
-        log = b"".join(chunk.data for chunk in self.log).decode(errors="replace")
+        log = self.read_log().decode(errors="replace")
         raise DscheckError(f"the process of the system's class has ended: {find_error_line(log)}")
 
     def _fire_watches(self, time: int, trigger: Trigger) -> None:
