@@ -1,7 +1,4 @@
-"""Find the operations that show a trial's violation, for its report and for shrinking.
-
-A *witness* is the history's rows of the operations that show one anomaly.
-"""
+"""Find the witness of a trial's violation, as rows of its history, for its report and for shrinking."""
 
 from __future__ import annotations
 

@@ -90,7 +90,7 @@ class _Dscheck(Peer):
         try:
             while True:
                 self.serve(channel)
-        except BaseException:  # dscheck would wait for this thread for ever
+        except BaseException:  # otherwise dscheck would hang on this thread's reply
             sys.excepthook(*sys.exc_info())
             os._exit(1)
 
