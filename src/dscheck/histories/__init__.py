@@ -1,19 +1,45 @@
 """Histories of real systems as data: the operations of clients, with their results and times.
 
-`history` defines the type, and `values` the integer codes that its columns hold. `reading.read` makes a
-history from files, in these steps:
+`reading.read` makes a `History` from files, and `dscheck.consistency` checks it. In reading order:
 
-1. `normalize/` undoes the way in which a file was saved: compression, encoding, log prefixes.
-2. `sources/` splits it into records or columns.
-3. A reader in `formats/`, or the user's function (`mappings/`), makes operations of them.
-4. `unused_columns/` looks for ignored data that may matter, and `validation` checks well-formedness.
+    history, values      the `History` type, and the value codes in its columns
+    errors               `HistoryError`, and how its advice names options
+    building             `Builder`, which makes a history one operation at a time
+    reading              the entry point, which detects the format and runs these four stages:
+      normalize/         undoes how a file was saved: compression, encoding, log prefixes
+      sources/           splits it into records or columns
+      formats/           makes operations of them; or `mappings/` does, with a user's function
+      validation         checks that the history is well-formed
+    vocabulary           the options by which a user explains the words of a log
+    faults, retries      pair fault records into intervals; merge the attempts of a retried call
+    accounting           records guesses and omissions in the history's account
+    alternatives         attaches alternative readings; `stored_readings` turns them into plain data
+    unused_columns/      finds ignored data that may matter
+    not_found            one ambiguity each: an error that may mean "not found",
+    placeholders         a result that may mean the same,
+    unwritten_values     values that were misread (this and the last use `accesses`),
+    url_keys             keys with a query,
+    simultaneous_calls   and calls of one process with equal times
+    python_objects       makes a history of dicts or tuples; `capture/` records one from running code
+    writing              converts a history; `losses` and `lost_hints` list what the copy lacks
+    partitioning         splits a history that does not fit in memory
+    statistics/          measures throughput and latency
 
-A reader must often guess, or leave something out. It lists that in the history's account, which the report
-prints (`accounting`). If another guess could change the verdict, it also attaches that interpretation, so
-that the checker tries both (`alternatives`). `not_found`, `placeholders`, `unwritten_values`, `url_keys`,
-`retries` and `simultaneous_calls` each handle one such ambiguity.
+Terms (account and verdict are defined in `dscheck.common`):
 
-`building`, `python_objects` and `capture/` make a history from Python code instead. `writing` converts one to
-another format, `partitioning` splits one that does not fit in memory, and `statistics/` measures its
-performance. The checkers are in `dscheck.consistency`.
+- A *history row* is one operation, or its index in the columns of a `History`. A transaction is one row. A
+  row of an input file is a table row.
+- A *value code* is the integer that stands for a process, key, argument or result (dictionary encoding).
+- An *event position* is the rank of an invocation or a completion among all of them. Checkers compare
+  positions; clock times are optional.
+- An *indeterminate* operation (outcome INFO) may take effect at any time after its invocation, or never. A
+  *pending* one has been invoked and has not completed. If it never does, it is indeterminate.
+- A *final read* is taken at the end of a test, after all faults have ended.
+- A *doubt* is an omission in the account that may hide a violation. It turns "holds" into "undecided".
+- An *alternative reading* (`Alternative`) is another interpretation of ambiguous input. The checker tries it
+  too, so that no guess of a reader decides a verdict.
+- A *mapping* is a user's function from the records of a log to operations.
+- A *table* is an input with rows and named columns, such as CSV. A *column role* is what a column means, such
+  as process or key.
+- A *watched call* is a call of a Python method that `Recorder.watch` recorded.
 """
