@@ -5,14 +5,9 @@
     TransactionCommit                      the same, if the catalogue has a class of that name
     ./mine.py, ./mine.py:Mine              the main model, or a named one, of a user's file
 
-The *catalogue* is the package of built-in models. A *mutant* is a subclass of a model with a deliberate bug,
-and its attribute `breaks` names the property that it violates. The *main model* of a file is its only model
-that is not a mutant, or else the one that is named like the file.
-
-`model_class` loads a reference, and `find_reference` is its inverse, for the commands that a report prints.
-
-A *model name* is that of a catalogue module, such as `two_phase_commit`, as opposed to a class name.
-`resolve_name` matches names whatever their case and separators.
+The *main model* of a file is its only model that is not a mutant, or else the one that is named like the
+file. A *model name* is that of a catalogue module, such as `two_phase_commit`, as opposed to a class name.
+Names match whatever their case and separators.
 """
 
 from __future__ import annotations
@@ -173,7 +168,6 @@ def find_reference(cls: type[Model]) -> Reference | None:
 
 
 def _suggest_reference(reference: str) -> str:
-    """Suggest an existing file or a catalogue model for an unknown reference."""
     file = Path(f"{reference}.py")
     path = format_path(file)
     if file.is_file():
@@ -192,7 +186,6 @@ def load_class(path: Path, name: str) -> type[Model]:
 
 
 def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
-    """Return the module's model class `name`, or its main model if `name` is empty."""
     models = _find_models(module)
     if name:
         resolved = resolve_name(name, models, map_class_names(list(models.values())))
@@ -220,7 +213,6 @@ def _select_model(module: ModuleType, location: str, name: str) -> type[Model]:
 
 
 def _find_models(module: ModuleType) -> dict[str, type[Model]]:
-    """Return the model classes that a module defines, by name."""
     return {
         value.__name__: value
         for value in vars(module).values()

@@ -1,12 +1,11 @@
 """Comparison of the state graphs of a model and a mutant, up to stuttering.
 
-A *mutant* is a model with one small change in its code. If no property catches it, the user needs to know
-what it has changed. If the mutant has `x < 3` for the guard `x < 2` of `x += 1`, only it has a run to x = 3.
-If it has `x < 1`, then x = 2 is a *lost state*: one that only the original reaches. `Graph.compare` finds a
-shortest run of each kind. Runs are compared by their states, and steps that change nothing are ignored.
+If no property catches a mutant, the user needs to know what it has changed. If the mutant has `x < 3` for the
+guard `x < 2` of `x += 1`, it has a new run to x = 3. If it has `x < 1`, then x = 2 is a lost state.
+`Graph.compare` finds a shortest run of each kind. Runs are compared by their states, and steps that change
+nothing are ignored.
 
-A state's *index* is its number in one search, whereas its *key* is the same in both (state_keys.py). A state
-in which a @bound of the model is false is not expanded.
+A state's `index` is its number in one search, whereas its `StateKey` is the same in both.
 """
 
 from __future__ import annotations
@@ -34,20 +33,14 @@ With more states than this, it is skipped if there is already a run to show that
 
 @dataclass(frozen=True)
 class Difference:
-    """How the runs of a mutant differ from the original's."""
+    """How the behaviours of a mutant differ from the original's. The fields are those of `Mutant`."""
 
     more: bool
-    """Whether the mutant has a run that the original lacks."""
     fewer: bool
-    """Whether the original has a run that the mutant lacks."""
     trace: Trace | None = None
-    """A shortest run that only the mutant has."""
     contrast: str = ""
-    """How the last step of that run differs from the original's."""
     lost_trace: Trace | None = None
-    """A shortest run to a lost state or, if there is none, a shortest run that only the original has."""
     lost_state: tuple[str, ...] = ()
-    """Statements that are true of the lost state, but not all true of any one state of the mutant."""
 
 
 class _FirstDifferences(NamedTuple):
@@ -72,7 +65,6 @@ class Graph:
         )
         self._quotient = self._state_keys.quotient
         self._keys: dict[int, StateKey] = {}
-        """The key of each state, by its index."""
         self._successors: dict[int, dict[StateKey, Step] | None] = {}
 
     def compare(self, mutant: Result, unmutated: Callable[[], AbstractContextManager[None]]) -> Difference:
@@ -176,7 +168,6 @@ class Graph:
         successors: dict[StateKey, Step] = {}
         for step in self._search.successors(index):
             tree, _, target = step
-            # A tree that `repeats_steps` exists only for fairness: another tree has all its steps too.
             if target != index and not self._system.instances[tree].repeats_steps:
                 if target not in self._keys:
                     self._keys[target] = self._state_keys.compute(index, step)

@@ -1,7 +1,4 @@
-"""Describes a state that a mutant has lost by a few statements, such as "s1.term is 2".
-
-A state is given as the numbers of its *cells*: the parts that do not have their default value.
-"""
+"""Describes a state that a mutant has lost by a few statements, such as "s1.term is 2"."""
 
 from __future__ import annotations
 

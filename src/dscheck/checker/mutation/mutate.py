@@ -1,15 +1,4 @@
-"""`mutate`: checks every mutant of a model, and builds the report.
-
-A mutant is the model with one small bug, such as a dropped `require`. If it behaves differently from the
-unchanged model, the *original*, but no property fails, it *survives*. That shows that the properties are too
-weak. A `Trial` checks the original when it is created, and can then classify single mutants. A `_Campaign`
-has it classify all of them, and collects the results.
-
-A *mutation* is the edit, and has a name, its `key`. `trial.patches` has each one by that name, with its code.
-A `Task` requests the check of one, optionally with only some properties. A mutant is *caught* if a property
-fails. One that survives or is undecided is *accepted* if a comment `# survives: REASON` in the model explains
-it.
-"""
+"""`mutate`: checks the original and then every mutant of a model, and builds the report."""
 
 from __future__ import annotations
 
@@ -64,7 +53,7 @@ from dscheck.common.resources import default_workers
 
 @dataclass(frozen=True, kw_only=True)
 class MutationRequest:
-    """The options of `mutate`. Each annotation, such as `DEPTH`, declares the option for the command line."""
+    """The options of `mutate`."""
 
     properties: Annotated[tuple[str, ...] | None, PROPERTIES] = None
     deadlock: Annotated[bool | None, DEADLOCK] = None
@@ -200,7 +189,6 @@ class _Campaign:
         self._trial, self._check, self._progress, self._start = trial, check, progress, start
         self._is_selection = select is not None
         self._keys = [key for key, patch in trial.patches.items() if select is None or select(patch.mutation)]
-        """The names of the selected mutations."""
         self._mutants: dict[str, Mutant] = {}
         self._checked = self._survived = 0
         self._idle: tuple[str, ...] | None = None
@@ -250,7 +238,6 @@ class _Campaign:
     def build_report(self) -> MutationReport:
         mutations = self._trial.mutations
         skipped = len(self._trial.patches) - len(self._keys)
-        # The report lists what was not checked. `ignored` marks an omission that the user requested.
         omission = Omission(plural(skipped, "mutant"), skipped, "not selected", ignored=True)
         unselected = [omission] if skipped else []
         report = MutationReport(

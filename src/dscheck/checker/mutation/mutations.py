@@ -4,9 +4,6 @@ There are two kinds: an edit of a function that steps call, such as "without `re
 durable variable volatile, so that a crash resets it. Within `with mutations.apply(patch, ...)`, the function
 has the edited code, or the variable has that flag. No file is changed.
 
-An edit is compiled as `new if switch.is_on() else old`. The `Switch` is on only while a step (an action or a
-message handler) runs. Otherwise an invariant that calls an edited helper would share the bug, and miss it.
-
 An edit may make a loop endless, also in another function. So within `apply`, each loop that could be endless
 reports its iterations to the switch, which raises an error if one step makes too many.
 """
@@ -39,7 +36,6 @@ class Patch:
     """A mutation, with the change that makes it: either `code` and `edit`, or `variable`."""
 
     mutation: Mutation
-    """The change's place and description, for the report."""
     code: CodeType | None = None
     """The original code of the function to edit."""
     edit: Edit | None = None
@@ -57,10 +53,8 @@ class Mutations:
     def __init__(self, model: Model) -> None:
         self._model = model
         self.files: dict[str, SourceFile] = {}
-        """The parsed source files, by name."""
         self.left_out: list[Omission] = []
         """The functions and variables that cannot be mutated, each with the reason."""
-        # `StepCode` finds the functions that steps may call.
         step_code = StepCode(model)
         self._cached = step_code.cached
         """The cached functions and properties that steps use. They are not edited."""
@@ -142,8 +136,8 @@ class Mutations:
         """
         self._switch.reset(max_iterations)
         replacements = dict(self._counting)
-        # The search runs some steps *directly*, without recording their reads. The switch cannot distinguish
-        # such a run from that of a property, unless the step is wrapped.
+        # The switch can distinguish the direct run of a step from that of a property only if the step is
+        # wrapped.
         with ExitStack() as undo, wrapping_steps(self._switch.wrap_direct_step):
             if patch is not None and patch.code is not None:
                 replacements[patch.code] = self._compile(patch.code, patch.edit)
@@ -186,11 +180,7 @@ class Mutations:
 def _describe(
     source: SourceFile, scope: str, operator: str, description: str, subject: ast.expr | ast.stmt
 ) -> Mutation:
-    """Describe a change of the syntax node `subject`. `operator` is the kind of change, such as "guard".
-
-    With a comment `# survives: REASON` at the node, the user accepts that no property catches the change. The
-    mutation then gets that reason.
-    """
+    """Describe a change of the syntax node `subject`, with the reason of a comment that accepts it."""
     comment = source.find_comment(subject)
     return Mutation(
         file=source.name,
@@ -204,10 +194,8 @@ def _describe(
 
 
 def _number_duplicates(patches: list[Patch]) -> Iterator[Patch]:
-    """Make the descriptions unique within each function or class, by appending "(2)", "(3)" and so on.
-
-    A mutation's `key` consists of its scope (that function or class) and its description.
-    """
+    """Make the mutations' keys unique, by appending "(2)", "(3)" and so on to equal descriptions in one
+    scope."""
     seen: Counter[str] = Counter()
     for patch in patches:
         mutation = patch.mutation

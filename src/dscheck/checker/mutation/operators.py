@@ -8,15 +8,8 @@
     bound `self.x <= 2` instead of `self.x < 2`
     assignment without `self.x = 0`
 
-Each edit gives a *mutant*, a model with one probable bug, which its properties should detect. Assertions are
-not edited, since they state properties. Users list the mutants that may go undetected by their descriptions,
-so these must stay as they are.
-
-Some edits need help at run time, from an object called the `Switch`:
-
-* `shift(value, amount)` returns the sum. If the value is not a number, it rejects the edit as not applicable.
-* `add_member(some)` returns a collection that is larger by one, for `is_majority`, which reads only its size.
-* Its attribute `discarded` receives the value of a dropped assignment.
+Assertions are not edited, since they state properties. Users list the mutants that may go undetected by their
+descriptions, so these must stay as they are. Some edits call the `Switch` at run time.
 """
 
 from __future__ import annotations
@@ -68,7 +61,6 @@ class Edit:
 
 
 def call_switch(method: str, *arguments: ast.expr) -> ast.Call:
-    """Build a call of a method of the `Switch`."""
     return ast.Call(ast.Attribute(ast.Constant(SWITCH), method, ast.Load()), list(arguments), [])
 
 
@@ -170,7 +162,6 @@ def _drop_result(value: ast.expr) -> Iterator[Edit]:
 
 
 def _force(condition: ast.expr, value: bool, description: str) -> Iterator[Edit]:
-    """Yield the edit that replaces a condition by a constant."""
     if isinstance(condition, ast.Constant):
         return
     replacement: ast.expr = ast.Constant(value)

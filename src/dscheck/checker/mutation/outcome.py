@@ -1,8 +1,4 @@
-"""`Mutation` and `Mutant`: one change of a model, and the result of checking it.
-
-Mutation testing makes small changes to a model, such as dropping a `require`, to see whether a property then
-fails. If none does, the mutant's runs are compared with the original's, to show what the properties miss.
-"""
+"""`Mutation` and `Mutant`: one change of a model, and the result of checking it."""
 
 from __future__ import annotations
 

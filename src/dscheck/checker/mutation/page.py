@@ -1,19 +1,7 @@
 """The figures on the page of a mutation report: the mutants that were not caught, and the source.
 
-A mutant is the model with one small bug, and is caught if a property fails. The first figure lists the
-others. The second shows each file, with the mutants of each line below it.
-
-A mutant's status is one of these, of which the first two are *open*, since the user must resolve them:
-
-    survived    no property fails, and the mutant may behave differently from the original
-    undecided   a limit ended the search, or the runs could not be compared
-    accepted    one of the two above, but a comment `# survives: REASON` in the model accepts it
-    unchanged   it has the same runs as the original
-    loops       a step does not end
-    raises      the model raises an exception
-    caught      a property fails
-
-A *new run* is one that only the mutant has. A *lost* run or state is one that only the original has.
+The first figure lists the mutants that were not caught. The second shows each file, with the mutants of each
+line below it.
 """
 
 from __future__ import annotations
@@ -74,7 +62,6 @@ def _status(mutant: Mutant) -> str:
 
 
 def _render_runs(mutant: Mutant) -> str:
-    """Return a short summary of the runs in which the mutant differs from the original."""
     rows = (
         (title, escape(escape_unprintable(" ".join(phrases)))) for title, phrases in describe_runs(mutant)
     )
@@ -112,8 +99,6 @@ def _render_file(number: int, file: str, text: str, mutants: Sequence[Mutant]) -
 
 def _render_mutant(mutant: Mutant) -> str:
     explanation = mutant.mutation.reason if mutant.is_accepted else mutant.explanation
-    # `contrast` says how the run's last step differs from the original's. `lost_state` has statements, such
-    # as "s1.term is 2", that are true together in a state of the original, but in none of the mutant.
     run = _render_trace("a shortest new run", mutant.trace, mutant.contrast)
     if mutant.lost_state:
         ending = f"the mutant has no state in which {', '.join(mutant.lost_state)}"

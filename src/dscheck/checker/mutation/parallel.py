@@ -1,11 +1,7 @@
 """Parallel checks of mutants: in forked processes, or on a cluster.
 
-A *mutant* is the model with one small change, its *mutation*. A `Task` requests the check of one mutant, and
-its `key` names the mutation. A `Trial` has searched the original model, with the result `trial.original`. It
-has the changes in `patches`, by key, and `trial.check(task, workers, memory)` runs a task.
-
-A forked process inherits the trial. A machine of a cluster gets a *shard*, a part of the tasks with the
-model's source files, and builds its own trial.
+A forked process inherits the `Trial`. A machine of a cluster gets a shard of the tasks with the model's
+source files, and builds its own trial.
 """
 
 from __future__ import annotations

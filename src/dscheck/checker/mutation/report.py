@@ -1,16 +1,4 @@
-"""`MutationReport`: the result of `mutate`.
-
-Each mutant is the model with one small bug. It is *caught* if a property fails. It *survives* if none does
-although its runs differ from the original's, which suggests that a property is missing. The user can *accept*
-a survivor that is harmless, with a comment `# survives: REASON` at its line.
-
-A mutant is *undecided* if a limit ended its search, or its runs could not be compared with the original's. A
-comment can accept that too. `Mutant.more` says that it has a run that the original lacks, and `Mutant.fewer`
-that it lacks a run of the original.
-
-As for every result, the verdict "holds" also depends on an *account* of what was checked, left out and
-assumed. A *doubt* in it, such as that no mutant changes any run, makes the verdict undecided.
-"""
+"""`MutationReport`: the result of `mutate`."""
 
 from __future__ import annotations
 
@@ -45,11 +33,7 @@ _WORDS: Final = {
     "undecided": ("undecided", "undecided"),
     "survived": ("survives", "survive"),
 }
-"""The singular and plural words for each status of a mutant.
-
-A mutant "raises" if the model raises an exception, "loops" if a step does not end, and is "unchanged" if it
-has the same runs as the original.
-"""
+"""The singular and plural words for each status of a mutant."""
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -175,7 +159,6 @@ class MutationReport(Outcome):
         others = [mutant for mutant in self.mutants if mutant not in ranking] if verbose else []
         listing = [Preformatted(list(format_mutant(mutant, verbose))) for mutant in (*ranking, *others)]
         blocks: list[Block] = [
-            # A figure appears only on the HTML page. The text shows its `fallback` instead.
             Figure(lambda: page.render_index(ranking, list(self.sources)), fallback=listing),
             Facts([*self._list_facts(), *self._list_advice()]),
             Figure(lambda: page.render_sources(self.sources, self.mutants)),

@@ -4,15 +4,8 @@ An edit is compiled as a choice at run time. To drop the guard of `require(s.up)
 
     require(True if switch.is_on() else s.up)
 
-The switch is on only within a step, so a property that calls the same helper still sees the original. The
-whole file is compiled again, so that the function keeps its closure and its line numbers, and its new code
-object is taken from the result.
-
-The *switch* is an object of the caller. The generated code calls its methods (`call_switch`) on a placeholder
-constant, `SWITCH`, which is replaced after compilation. An `Edit` is a `node` and its `replacement`.
-
-A *mutant* is the model with one edit. It *survives* if no property notices the edit. This module also finds
-the comments `# survives: REASON`, with which a user accepts such a survivor.
+The whole file is compiled again, so that the function keeps its closure and its line numbers, and its new
+code object is taken from the result.
 """
 
 from __future__ import annotations

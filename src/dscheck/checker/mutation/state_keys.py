@@ -1,14 +1,12 @@
 """Keys by which the states of two searches can be compared: those of a model and of a mutant of it.
 
-A search encodes a state as a list of numbers, one for each *slot* (a variable, a member of a set, a message).
-Each search numbers slots and values in the order in which it meets them, so "s1.term is 2" may be value 1 of
-slot 4 in one, and value 2 of slot 7 in the other. Each such pair is therefore translated into a `Cell`, whose
-number both searches share, and a state into the numbers of its cells. Value 0 of a slot is its *default*.
+Each search numbers state slots and values in the order in which it meets them, so "s1.term is 2" may be value
+1 of slot 4 in one, and value 2 of slot 7 in the other. Each such pair is therefore translated into a `Cell`,
+whose number both searches share, and a state into the numbers of its cells. Value 0 of a slot is its default.
 
-Two parts of a state need more work. A model's @view is a function of the state, and a search expands only the
-first state with each view. The two searches may keep different ones, so states are then compared by their
-views. And the *monitor* of a property such as @linearizable, which summarises the operations so far, has
-states that only its own search understands; see `_translate_monitor`.
+Two parts of a state need more work. A search expands only the first state with each @view. The two searches
+may keep different ones, so states are then compared by their views. And a monitor has states that only its
+own search understands; see `_translate_monitor`.
 """
 
 from __future__ import annotations
@@ -31,11 +29,7 @@ from dscheck.checker.rules.system import System
 StateKey = tuple[int, ...]
 """A state as the sorted numbers of its cells, without default values."""
 Step = tuple[int, list[int], int]
-"""A transition, as (tree, picks, target).
-
-`tree` is the number of an action or handler with its arguments, `picks` are its nondeterministic choices, and
-`target` is the index of the next state.
-"""
+"""A transition, as (tree, picks, index of the next state)."""
 
 
 class Cell(NamedTuple):
@@ -50,8 +44,6 @@ class Cell(NamedTuple):
 
 
 class StateKeys:
-    """Computes the keys of one search's states."""
-
     def __init__(self, system: System, search: Search, original: StateKeys | None) -> None:
         """For a mutant's search, `original` belongs to the original's; for that search itself, it is None."""
         self._system, self._search, self._original = system, search, original
@@ -60,7 +52,6 @@ class StateKeys:
         """The number of each cell, by its part and content. All searches share it, and `cells`."""
         self.cells: list[Cell] = [] if original is None else original.cells
         self.quotient = Quotient(system) if system.model.declared(VIEW) else None
-        """Computes the views of states; None if the model has no @view."""
         self._translated: dict[tuple[int, int], int] = {}
         """The number of the cell for each (slot, value) of this search."""
         self._monitors = {
@@ -88,7 +79,7 @@ class StateKeys:
         return tuple(sorted([*numbers, *map(self._translated.__getitem__, pairs)]))
 
     def _translate_pair(self, pair: tuple[int, int], source: int, step: Step) -> int:
-        """Return the number that both searches have for a (slot, value number) pair."""
+        """Return the number that both searches have for a (slot, value code) pair."""
         slot_number, value_number = pair
         if slot_number in self._monitors:
             monitor = Cell(self._monitors[slot_number], "", "")
@@ -98,7 +89,6 @@ class StateKeys:
         is_network = self._system.encoding.network.has(place)
         texts = (_describe_value(place, shown, is_network=is_network) for shown in (value, slot.values[0]))
         # Each search has its own `Queue` objects for the channels, so only their messages are compared.
-        # `key` gives the hashable identity of a value.
         content = tuple(value) if isinstance(value, Queue) else value
         return self._number_cell(
             Cell((place.owner, place.name, place.within, key(place.key)), *texts), key(content)

@@ -41,9 +41,8 @@ def _file_of(module: object) -> str:
 class StepCode:
     """The functions that steps may call, without properties, `setup` and libraries.
 
-    A *step* is an action or a message handler. The search keeps a set of names and a list of classes, and
-    visits each member of those classes that has one of the names. For an action `timeout` that calls
-    `s.become_leader()`, which uses `Log(...).last()`:
+    The search keeps a set of names and a list of classes, and visits each member of those classes that has
+    one of the names. For an action `timeout` that calls `s.become_leader()`, which uses `Log(...).last()`:
 
         visited                 adds the names    adds the classes
         (at the start)          timeout           the model, Server
@@ -76,7 +75,7 @@ class StepCode:
         """The names that those functions mention."""
         self._seen: dict[int, object] = {}
         """The visited objects by id. Keeping them alive prevents the reuse of an id."""
-        declared = declared_in(cls)  # the methods with a decorator such as @action or @always
+        declared = declared_in(cls)
         steps = [method for method in declared if method.kind in ("action", "receive")]
         self._excluded = {"setup", *(method.name for method in declared if method not in steps)}
         """The model's methods that are skipped even if a step mentions their name."""

@@ -4,18 +4,18 @@ An edit is compiled as `new if switch.is_on() else old`. Suppose that an action 
 `has_quorum`. If the mutation changed it for both, the invariant would share the bug, and miss it. So the
 switch is off in properties, in `setup`, and in the abstract model of a refinement.
 
-It recognises these by the class of the current `Run`, the object through which a method reads the state:
+It recognises these by the class of the current `Run`:
 
-    class            what is running                             switch
-    SetupRun         `setup`                                     off
-    ReadOnly         a property                                  off
-    RefinementRun    the mapping to the abstract model           off
-    ObjectRun        a method whose use of `is` is audited       on if the method is a step
-    TrackedRun       a step, whose reads are recorded            on unless it is of the abstract model
-    DirectRun       any method, without a record of its reads   on during a step
+    class            what is running                         switch
+    SetupRun         `setup`                                 off
+    ReadOnly         a property                              off
+    RefinementRun    the mapping to the abstract model       off
+    ObjectRun        a method whose use of `is` is audited   on if the method is a step
+    TrackedRun       a step                                  on unless it is of the abstract model
+    DirectRun        any method                              on during a step
 
-A run of the last kind is called *direct*. One `DirectRun` serves all direct runs, of steps and properties
-alike. So the search passes each step through `wrap_direct_step`, which marks the time in which it runs.
+One `DirectRun` serves steps and properties alike. So the search passes each step through `wrap_direct_step`,
+which marks the time in which it runs.
 """
 
 from __future__ import annotations
@@ -46,8 +46,6 @@ class NotApplicable(ModelError):  # noqa: N818 - it is no fault
 
 
 class Switch:
-    """The run-time support of mutated code."""
-
     def __init__(self, model: Model) -> None:
         self._identity = type(model), model.params  # engine="auto" makes more instances of it
         self.reset(None)
@@ -89,7 +87,7 @@ class Switch:
         Each execution has another object, by which `count_iteration` notices that it must count from 1 again.
         """
         run = current_run()
-        if isinstance(run, DirectRun):  # a direct run
+        if isinstance(run, DirectRun):
             return self._direct_step
         is_other = (
             isinstance(run, ReadOnly | RefinementRun | SetupRun)

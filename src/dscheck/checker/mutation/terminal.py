@@ -1,15 +1,6 @@
-"""Text for one mutant: its place, its status, and the runs that it gains or loses.
+"""Text for one mutant: its source location, its status, and the runs that it gains or loses.
 
-A *mutant* is a model with one small change. If no property fails for it, its runs are compared with the
-original's, which fills these fields:
-
-    trace         a *new run*: one that only the mutant has
-    contrast      how the last step of that run differs from the original's
-    lost_state    statements such as "s1.term is 2" about a *lost state*, which only the original reaches
-    lost_trace    a run to that state; if there is no lost state, a *lost run*, which only the original has
-
-`format_mutant` is the entry point, and the HTML page uses the same phrases. The `role` of a `Line` is its
-style: "plain", or "note" for less important text.
+The HTML page uses the same phrases.
 """
 
 from __future__ import annotations
@@ -30,10 +21,7 @@ _INDENT: Final = " " * 4
 
 
 def explain(mutant: Mutant) -> str:
-    """Return a mutant's explanation, preceded by its status unless the explanation makes that clear.
-
-    A mutant is *accepted* if no property caught it, and a comment in the model gives a reason for that.
-    """
+    """Return a mutant's explanation, preceded by its status unless the explanation makes that clear."""
     if mutant.is_accepted:
         return f"accepted: {mutant.mutation.reason}"
     prefix = {"survived": "", "unchanged": "changes nothing: ", "raises": "", "loops": ""}
@@ -68,7 +56,6 @@ def _list_steps(trace: Trace) -> list[str]:
 
 
 def _punctuate(phrases: Sequence[str], mark: str) -> list[str]:
-    """Append a mark to each phrase but the last."""
     return [*(phrase + mark for phrase in phrases[:-1]), *phrases[-1:]]
 
 

@@ -1,6 +1,6 @@
 """`Trial`: checks the original model, then searches and classifies one mutant at a time.
 
-A mutant is the model with one small bug. `Trial.check` searches it, and gives it the first status that fits:
+`Trial.check` gives a mutant the first status that fits:
 
     loops       a step exceeds the limit of loop iterations
     raises      the model raises an exception
@@ -11,12 +11,6 @@ A mutant is the model with one small bug. `Trial.check` searches it, and gives i
 
 A mutant may have infinitely many states, so its limits are multiples of what the original needed. Without
 state graphs, as after a symbolic search, only the numbers of states are compared.
-
-A `Patch` makes one mutation. It either edits the code of a function, or, if `patch.variable` is set, makes
-that variable *volatile*, so that a crash resets it. While a patch is applied, the `switch` counts loop
-iterations, and notes whether the edited code has run. In the result, `more` says whether the mutant has a run
-that the original lacks, and `fewer` the reverse; None means unknown. A search's `stop` says why it ended:
-"exhausted" if it saw all states, or else a limit such as "depth" or "states".
 """
 
 from __future__ import annotations
@@ -76,8 +70,7 @@ class Trial:
         self.mutations = Mutations(model)
         self.patches = {patch.mutation.key: patch for patch in self.mutations.patches}
         # Without a patch, the switch only counts iterations. `audit_direct_runs` keeps one audit on, even
-        # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong. A
-        # direct run executes a method on built-in objects, without recording what it reads.
+        # with `audit="none"`: whether the model applies `is` to values, which direct runs may get wrong.
         with self.mutations.apply(None, None) as switch, audit_direct_runs():
             self.original = original = explore(model, **options, **original_options)
         # States can be compared only at one precision, so the mutants start at that of the original.
@@ -122,7 +115,6 @@ class Trial:
             return self._classify_uncaught(replace(mutant, states=result.states), patch, result, is_reached)
 
     def _search(self, task: Task, **resources: Any) -> Result:
-        """Search the model, to which the mutant's patch has been applied."""
         limits = {"states": self.max_states, "time": self._seconds, "audit": "none", "layers": None}
         options = {**self.options, **limits, **resources, "raise_on_interrupt": True}
         options["direct"] = self.original.request.direct  # "off" if the original applies `is` to values
@@ -131,10 +123,9 @@ class Trial:
             names = [checked.name for checked in self.original.properties]
             options["properties"] = [name for name in task.properties if name in names]
         elif advisory := list_advisory(self.model, self.original.request):
-            # An *advisory* property is one that a catalogue model gained in a later release, and that a
-            # user's subclass need not satisfy. A search ignores its failure unless it is selected by name,
-            # but here it should catch mutants. So select all properties that the original satisfies: those
-            # that it checked, except for the advisory @sometimes goals that it never reached.
+            # A search ignores the failure of an advisory property unless it is selected by name, but here it
+            # should catch mutants. So select all properties that the original satisfies: those that it
+            # checked, except for the advisory @sometimes goals that it never reached.
             missed = set(advisory).intersection(self.original.unreached)
             options["properties"] = [
                 checked.name for checked in self.original.properties if checked.name not in missed
@@ -168,8 +159,8 @@ class Trial:
 
     def _classify_uncaught(self, mutant: Mutant, patch: Patch, result: Result, is_reached: bool) -> Mutant:
         """Classify a mutant in which no property fails. `is_reached`: whether its mutated code has run."""
-        # A search is *vacuous* if no property could have failed in it, and its verdict is then undecided. But
-        # if such a search is complete, it is certain that no property catches the mutant, so go on.
+        # The verdict of a vacuous search is undecided. But if such a search is complete, it is certain that
+        # no property catches the mutant, so go on.
         is_only_vacuous = result.is_vacuous and result.is_finished and not result.undecided
         if result.verdict is not Verdict.HOLDS and not is_only_vacuous:
             return replace(mutant, status="undecided", explanation=self._explain_undecided(result))
@@ -181,7 +172,6 @@ class Trial:
         if result.graph.system.model.layout.precision != self.model.layout.precision:
             explanation = "no property fails, although it shares a container or uses the order of keys"
             return replace(mutant, status="survived", explanation=explanation)
-        # The comparison needs the original's code at times, and `suspend` removes the patch for that.
         difference = self._graph.compare(result, partial(self.mutations.suspend, patch))
         return self._classify_difference(mutant, result, difference)
 

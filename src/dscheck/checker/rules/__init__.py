@@ -5,25 +5,37 @@
         s.term += 1              ├─ 1: write s1.term := 2
                                  └─ 2: disabled
 
-Each run of a method leaves a *footprint*: what it read and chose, and what it wrote. The footprint becomes
-one path of the method's tree, and applies to every state that gives the same reads. When the engine finds no
-path for a state, it sends a *query*, and Python runs the method there. Terms of this package:
+A *method run* is one execution of an instance in one state. A *tracked* run leaves a *footprint*: what it
+read and chose, and what it wrote. The footprint becomes one path of the instance's decision tree, and applies
+to every state that gives the same reads. When the engine finds no path for a state, it sends a *query*, and
+Python runs the method there. A *direct* run records nothing, and serves one state. Further terms:
 
-    place         a variable, table entry, set member or message: one part of the state
-    slot          the position of a place in the engine's state vector, which holds the number of its value
-    instance      a step or predicate with concrete arguments; `tree` is the number of its decision tree
-    observation   a read that a tree can branch on, such as a slot's value or a set's size
-    leaf          the number that ends a path: a step's effects, a predicate's result, disabled, or an error
-    picks         for each `choose` call of a run, the index of the option that it returned
-    blind update  a change such as `count += 1`, which the engine applies without observing the old value
+    observation    a read that a decision tree can branch on, such as a slot's value or a set's size
+    view           a function of one slot's value, such as `len(log)`, which is observed in its stead;
+                   unrelated to the decorator @view
+    leaf           the integer that ends a path, and stands for the run's outcome (`Footprint.leaf`)
+    blind update   a change such as `count += 1`, which the engine applies without observing the old
+                   value; the engine calls it an operator
+    group          the state slots of one collection, which the engine can count and iterate
+    surroundings   the objects outside the state that the model's methods can reach
 
-The modules, from the entry point down:
+The engine's `Rules` stores the decision trees, slots, views, groups and operators, and knows only integers.
+The attribute `number` of a slot, view, group or observation is its id there, and not a value code.
 
     system.py           answers the queries, and adds direct/, reduction/ and audits/ to the compiled model
-    compiled_model.py   runs one of the instances.py in a run of runs/, and stores the footprint
-    divergence.py       reports a method whose runs differ although their reads were the same
-    encoding.py         maps the state to slots (slot.py, slot_table.py), with networks.py and monitors/
-    faults.py           defines the built-in steps for crashes and partitions
+    compiled_model.py   runs an instance, and stores its footprint
+    instances.py        lists a model's instances
+    faults.py           the built-in steps for crashes and partitions
+    runs/               tracked runs
+    encoding.py         maps a model's state to a state vector
+    slot_table.py       allocates the state slots, groups and operators
+    slot.py             one state slot, and the observations of it
+    networks.py         stores the messages in flight
+    monitors/           @linearizable and @sequentially_consistent
     filters/            keeps the elements that a loop ignores out of the footprint
+    direct/             direct runs, for methods whose footprints are rarely reused
+    reduction/          merges states by symmetry or by a @view
+    audits/             checks that methods depend only on the state
+    divergence.py       the error for a method whose runs differ although their reads were the same
     profiler.py         measures the cost of each method
 """

@@ -1,32 +1,7 @@
 """Runs a model's methods on encoded states, and stores the results in the engine as decision trees.
 
-There is one tree for each *instance*, a step or predicate with its arguments, such as `timeout(s1)`.
-Instances and trees share one numbering, so a parameter `tree` identifies both. `CompiledModel.run` performs
-an instance once, and returns its `Footprint`, which `add_footprint` adds to the tree:
-
-    path    the run's reads (*observations*) and choices, with their results: s1.term was 0
-    leaf    a number for its outcome:
-              a step or mapping      the engine's number for its writes: s1.term := 1
-              a predicate            its result
-              a failed guard         DISABLED
-              an exception           FIRST_ERROR - its index in `errors`
-              a step property        its result, or FIRST_TREE + the tree that continues in the other state
-
-`picks` are the indices of the options that a run's calls of `choose` return. The subclass `System` decides
-which instances exist. The methods under "for traces" repeat a step, to show it in a counterexample.
-
-Terms:
-
-* An encoded state is a list of integers, one for each *slot*. A *place* is a variable of the model or of a
-  node, such as `s1.term`. The `Encoding` maps places and their values to slots and integers.
-* The engine sends a *query* when it reaches a state for which a tree has no path yet.
-* A *step property* (@every_step) reads the states before and after a step. A tree reads only one state, so
-  such a property has several trees; see `_continuation_tree`.
-* A *mapping* (@refines) assigns the variables of an *abstract* model, from the state of this one. Each of its
-  instances is a *part* of the mapping.
-* A *delivery* is the way in which a message is received: on an unordered network the message itself, and on
-  an ordered one its channel and handler. Its steps receive, lose or duplicate the message.
-* DISABLED is -1 and FIRST_ERROR is -2, so a leaf is negative exactly if the guard failed or the run raised.
+`CompiledModel.run` performs an instance once, and returns its `Footprint`, which `add_footprint` adds to the
+instance's decision tree. The subclass `System` decides which instances exist.
 """
 
 from __future__ import annotations
@@ -91,10 +66,7 @@ _TREE_KINDS = {
 
 
 class CompiledModel(ABC):
-    """Runs the instances of one model on encoded states, and stores their footprints in the engine.
-
-    All numbering depends only on the order of the engine's queries, which is the same in every process.
-    """
+    """All numbering depends only on the order of the engine's queries, which is the same in every process."""
 
     def __init__(
         self, model: Model, selected: Collection[str], surroundings: Surroundings | None, *, legacy: bool
@@ -105,10 +77,7 @@ class CompiledModel(ABC):
         """
         self.model = model
         self.surroundings = surroundings
-        """Detects changes of objects outside the state, such as globals; None if that is not checked."""
         self.rules = Rules()
-        """The engine's store of the decision trees. Its method `learn` adds a path to a tree."""
-        # Properties such as @linearizable are checked by a monitor, which is a part of the encoded state.
         monitored = []
         if any(map(model.declared, MONITORED)):
             from dscheck.checker.rules.monitors.properties import monitored_properties
@@ -117,7 +86,6 @@ class CompiledModel(ABC):
         self.encoding = Encoding(model, self.rules, monitored, legacy=legacy)
         self.initial = encode_initial_states(self.encoding)
         self.instances: list[Instance] = []
-        """The instance of each of the engine's trees."""
         self.errors: list[BaseException] = []
         """The exceptions that the model raised, by the engine's number."""
         self.python_calls = 0
@@ -142,7 +110,7 @@ class CompiledModel(ABC):
         self._continuations: dict[tuple[Hashable, StepObservations], int] = {}
         """The tree that continues each step property after some observations of both states."""
         self._assigned_by: dict[Place, int] = {}
-        """The part of the refinement mapping that assigns each place of the abstract model."""
+        """The instance of the refinement mapping that assigns each place of the abstract model."""
 
     @abstractmethod
     def _add(self, instances: Iterable[Instance]) -> None:
@@ -170,7 +138,6 @@ class CompiledModel(ABC):
     # -- runs
 
     def trees(self, *kinds: str) -> list[int]:
-        """Return the trees of all current instances of the given kinds."""
         return [tree for tree, instance in enumerate(self.instances) if instance.kind in kinds]
 
     def runs(self, tree: int, state: State, picks: Sequence[int] = ()) -> Iterator[Footprint]:
@@ -185,14 +152,12 @@ class CompiledModel(ABC):
             next_picks = footprint.next_picks(len(picks))
 
     def run(self, tree: int, observe: Observe, picks: Sequence[int]) -> Footprint:
-        """Run an instance; `observe` supplies the results of its observations."""
         instance, surroundings = self.instances[tree], self.surroundings
         run = self._new_run(instance, observe, picks)
         if surroundings is None:
             return self._perform(tree, run, picks)
-        # The run shares two tables with `surroundings`. `cached` has the model's memoised functions that
-        # might read a variable; a cache hit would hide that read from the footprint. In `before_reads`, a
-        # step property notes whether each function that it passes to `before(...)` has read a variable.
+        # A hit in a memoised function would hide a read of a variable from the footprint, so the run must
+        # know these functions. A step property also fills in `before_reads`.
         if surroundings.cached:
             run.cached = surroundings.cached
         if instance.step_observations is not None:
@@ -226,7 +191,6 @@ class CompiledModel(ABC):
             error, leaf = raised, self._intern_error(raised)
         else:
             effects = run.effects()
-            # A VIEW (@view) is the function by which states are merged. It also only returns a result.
             is_predicate = instance.kind in (*PREDICATES, CONTINUATION, VIEW)
             leaf = self.encode_result(instance, result) if is_predicate else self.rules.add_outcome(*effects)
         # `picks` come from an earlier run with the same observations, so this run must use them all.
@@ -261,16 +225,9 @@ class CompiledModel(ABC):
     def _continuation_tree(self, instance: Instance, path: Path) -> int:
         """Return the tree that continues a step property in the other state, after `path`.
 
-        A step property reads the states before and after a step, but a tree reads only one. Each of its
-        instances therefore has `step_observations`, the reads of both states so far. A run that needs a new
-        read of the other state raises OtherStateNeeded. For `self.term >= before(lambda: self.term)`:
-
-            tree   reads    step_observations       leaf
-            A      before   none                    FIRST_TREE + B, since it needs the later term
-            B      after    none                    after reading 2: FIRST_TREE + C
-            C      before   the later term is 2     after reading 1: true
-
-        The trees B and C are created here, when they are first needed.
+        A decision tree reads only one state. So a run that needs a new read of the other state raises
+        OtherStateNeeded, and its leaf names a tree that knows the reads so far. runs/step_run.py has an
+        example. Such trees are created here, when they are first needed.
         """
         assert instance.step_observations is not None, "only a step property reads two states"
         observations = instance.step_observations.extend(path)
@@ -296,9 +253,10 @@ class CompiledModel(ABC):
         return self.spec
 
     def claim_places(self, tree: int, places: Iterable[Place]) -> None:
-        """Note the places that a part of the refinement mapping assigns; reject those of another part.
+        """Note the places that an instance of the refinement mapping assigns; reject those of another
+        instance.
 
-        Each part has its own tree, so the engine could not know which assignment comes last.
+        Each has its own tree, so the engine could not know which assignment comes last.
         """
         for place in places:
             owner = self._assigned_by.setdefault(place, tree)
@@ -316,10 +274,6 @@ class CompiledModel(ABC):
 
     def add_batch_fairness(self) -> list[int]:
         """Add the fair steps of batch handlers for all messages sent so far, and return the new trees.
-
-        A *batch* handler receives several messages at once, and has one instance for each node. Fairness of
-        that instance would still let a run ignore one message forever. So each message gets a fair step of
-        its own, which receives any batch that contains the message.
 
         Call this after the search, whose counts and checkpoints must not contain these steps.
         """
@@ -347,11 +301,9 @@ class CompiledModel(ABC):
     # -- for traces
 
     def view(self, state: State) -> StateView:
-        """Return a decoded view of `state`."""
         return StateView(self.encoding, state)
 
     def rerun(self, tree: int, state: State, picks: Sequence[int]) -> Occurrence:
-        """Run a step or predicate again, and return its decoded result."""
         return self.apply_step(tree, state, picks)[1]
 
     def apply_step(self, tree: int, state: State, picks: Sequence[int]) -> tuple[list[int], Occurrence]:
@@ -362,7 +314,6 @@ class CompiledModel(ABC):
         if self.instances[tree].kind != "refines":
             after = self.encoding.slots.apply(state, *footprint.effects)
         before, current = self.view(state), self.view(after)
-        # `key` gives the form in which values of a model are compared.
         changed = [place for place, value in current.variables() if key(value) != key(before.value(place))]
         return after, Occurrence(
             instance=self.instances[tree],
@@ -413,7 +364,6 @@ class CompiledModel(ABC):
             return False, raised
 
     def abstract_state(self, state: State) -> list[int]:
-        """Return the abstract state that the refinement mapping gives for `state`."""
         abstract = self._refined.encoding.default
         for tree in self.trees("refines"):
             footprint = self.run(tree, observe_state(state), ())

@@ -1,8 +1,7 @@
 """The error for a method whose behaviour depends on something outside the model's state.
 
 Two runs of a method that have read the same values must go on in the same way. If one then reads `s1.term`
-where the other ended, they *diverge*. An *instance* is a method with its arguments, such as `timeout(s1)`,
-and an *observation* is one of its reads.
+where the other ended, they diverge.
 """
 
 from __future__ import annotations
@@ -32,7 +31,6 @@ def _describe_code(slots: Slots, code: int | None) -> str:
 def hidden_state_error(
     instance: Instance, divergence: str, surroundings: Surroundings | None = None
 ) -> HiddenState:
-    """Return the error for an instance that is not a function of the state."""
     changed = (
         f"The model has changed {surroundings.changed}. " if surroundings and surroundings.changed else ""
     )

@@ -1,20 +1,12 @@
 """Encodes a model's states as vectors of small ints for the engine, and decodes them again.
 
-Each *place* (a variable, table entry, set member or message) gets a *slot*, a position in the vector. The
-slot holds the number of the place's value, and values are numbered as they appear:
-
-    slot   place                values by number     the state [1, 0, 1] means
+    slot   place                values by code       the state [1, 0, 1] means
     0      s1.role              follower, leader     s1.role is leader
     1      s1.votes has s1      False, True          s1 is not in s1.votes
     2      Vote(term=1) s2->s1  False, True          that message is in flight
 
-The declared variables get their slots here. Messages, keys of dicts, and members that a set's annotation does
-not list get theirs when they first appear. Earlier, shorter vectors count as 0 there, which means "absent".
-
-`Rules` is the engine's store of slots, and knows only numbers. The model's `layout` lists its declared
-`places`, its sets and dicts (`collections`), and the initial states that `setup` describes (`starts`). A
-place is `within` a set or dict if it stands for one possible member. Declaring a place fixes its value number
-0, and allocating it gives it a slot.
+The declared variables get their state slots here. Messages, keys of dicts, and members that a set's
+annotation does not list get theirs when they first appear. For these, the value code 0 means "absent".
 """
 
 from __future__ import annotations
@@ -39,8 +31,6 @@ if TYPE_CHECKING:
 
 
 class Encoding:
-    """The slots of a model's places and messages in the engine's `rules`."""
-
     def __init__(
         self, model: Model, rules: Rules, monitored: Sequence[MonitoredProperty] = (), *, legacy: bool = False
     ) -> None:
@@ -52,9 +42,8 @@ class Encoding:
         self.is_legacy = legacy
         self.model, self.layout, self.rules = model, model.layout, rules
         self.monitored = monitored
-        """The properties such as @linearizable. Each is checked by a *monitor*, an automaton whose state has
-        a place of its own. A monitor numbers its states itself, and its slot adopts that numbering.
-        """
+        """The properties such as @linearizable. A monitor numbers its states itself, and its slot adopts that
+        numbering."""
         self.key_orders = KeyOrders(self.layout.precision)
         self.key_orders.reordered_tables |= self.layout.reordered_in_setup
         for message in (message for start in self.layout.starts for message in start.sent):
@@ -95,7 +84,6 @@ class Encoding:
         return value
 
     def view(self, state: State) -> StateView:
-        """Return a decoded view of `state`."""
         return StateView(self, state)
 
     def places(self) -> Iterator[Place]:
@@ -109,8 +97,6 @@ class Encoding:
 
 
 class StateView:
-    """A decoded view of an encoded state."""
-
     def __init__(self, encoding: Encoding, state: State) -> None:
         self._encoding, self._state = encoding, state
 

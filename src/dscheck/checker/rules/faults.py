@@ -3,14 +3,9 @@
 ``crashes: int = budget("crash", 1)`` gives a model a step `crash(node)` for each node. It is enabled while
 `crashes` is positive, decrements it, and resets the node's volatile variables.
 
-Each function here is written like an action of the model. It reads and writes *places* (variables, table
-entries, set members) through the `Run`, which is one execution of a step. The engine records what a run has
-read, and reuses its writes in every state that agrees on those reads. The steps that lose and duplicate
-messages are in instances.py.
-
-The `Layout` lists the model's places. `budgets` has the place of each fault's remaining budget, and `up` that
-of each node's flag for being up. Without a restart budget `up` is empty, and a crashed node continues at
-once. A *collection* is a set or dict variable, which has a place for each possible member.
+Each function here is written like an action of the model, and reads and writes places through the `Run`.
+Without a restart budget, `layout.up` is empty, and a crashed node continues at once. The steps that lose and
+duplicate messages are in instances.py.
 """
 
 from __future__ import annotations
@@ -43,7 +38,6 @@ def can_happen(layout: Layout, kind: str) -> bool:
 
 
 def spend(run: Run, layout: Layout, kind: str) -> None:
-    """Decrement a budget; disable the step if the budget is used up."""
     budget = layout.budgets[kind]
     remaining = run.read(budget)
     require(remaining > 0)
@@ -51,7 +45,6 @@ def spend(run: Run, layout: Layout, kind: str) -> None:
 
 
 def require(condition: object) -> None:
-    """Disable a built-in step unless the condition holds."""
     if not condition:
         raise Disabled
 
@@ -60,7 +53,6 @@ def require(condition: object) -> None:
 
 
 def require_up(run: Run, layout: Layout, node: Node) -> None:
-    """Disable the step if `node` is down."""
     if node in layout.up:
         require(run.read(layout.up[node]))
 
@@ -97,7 +89,6 @@ def crash(run: Run, layout: Layout, node: Node) -> None:
 
 
 def restart(run: Run, layout: Layout, node: Node) -> None:
-    """Bring a crashed node up again, with its durable variables."""
     spend(run, layout, "restart")
     require(not run.read(layout.up[node]))
     run.write(layout.up[node], True)
@@ -181,7 +172,6 @@ class PartitionSides(Sequence[frozenset["Node"]]):
 
 
 def heal(run: Run, cut: Place) -> None:
-    """End the partition."""
     require(run.read(cut) is not None)
     run.write(cut, None)
 

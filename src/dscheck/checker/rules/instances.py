@@ -1,8 +1,6 @@
 """Instances: the steps and predicates of a model, each with concrete arguments.
 
-The engine caches the results of each instance in a decision *tree*, which branches on the values that the
-instance reads. If the tree does not cover a state yet, the instance's `perform` is called with a *run*: an
-object that supplies the state, and records what is read, chosen and written. With the servers s1 and s2:
+With the servers s1 and s2:
 
     @action timeout(s: Server)            timeout(s1), timeout(s2)
     @always safe(s: Server)               safe(s1), safe(s2)
@@ -10,18 +8,9 @@ object that supplies the state, and records what is read, chosen and written. Wi
     @receive on_vote(s: Server, m: Vote)  on_vote(s1) Vote(term=1) s2->s1, and so on for each message
     budget("lose", 1)                     lose Vote(term=1) s2->s1, likewise
 
-The instances for a message are added when it is first sent (`delivery_steps`). Those of actions, properties
-and the other faults exist from the start. A *batch* handler, which takes a tuple of messages, has one
-instance for each node, and chooses the batch as `choose` would.
-
-Other terms:
-
-* A `Declared` is a decorated method of the model. Its *kind* is the decorator's name, and `options` has the
-  decorator's settings. `takes_several` is true for a batch handler.
-* The `layout` has the model's nodes, variables and fault *budgets*, which count the faults that remain.
-* A `Delivery` stands for a message to deliver: a fixed one or, on a FIFO network, the head of a channel. Its
-  `subject` is that message or channel, and `peek` returns the message if it is in flight.
-* A step is *disabled* in a state if it raises `Disabled`, as a false `require` does.
+The instances for a message are added when it is first sent. Those of actions, properties and the other faults
+exist from the start. A batch handler, which takes a tuple of messages, has one instance for each node, and
+chooses the batch as `choose` would.
 """
 
 from __future__ import annotations
@@ -76,12 +65,9 @@ PREDICATES = (
     *LIVENESS,
     CONDITION,
 )
-"""The kinds that only read the state. COUNTED predicates are counted instead of checked, and LEMMAS support
-proofs. A MONITORED property, such as @linearizable, is decided by a *monitor*: a part of the state that
-follows the operations of the clients."""
+"""The kinds that only read the state."""
 CONTINUATION = "onward"
-"""A step property (@every_step) reads the states before and after a step, but a tree branches on only one
-state. This is the kind of a tree that continues the evaluation in the other state."""
+"""The kind of a tree that continues a step property in the other of its two states."""
 SYMMETRY_CHECK = "likeness"
 """The kind of a tree that the engine builds itself, to check that another instance is symmetric. This value
 and that of CONTINUATION are the engine's names."""
@@ -106,13 +92,11 @@ class Instance:
     name: str
     args: tuple[Any, ...]
     source: Callable[..., Any]
-    """The function that defines it."""
     perform: Callable[[TrackedRun], Any]
     """Executes the step, or evaluates the predicate, in the state of the given run."""
     delivery: Delivery | None = None
     """For a step that receives, loses or duplicates a message: which one."""
     fairness: int = UNFAIR
-    """UNFAIR, WEAK or STRONG."""
     step_observations: StepObservations | None = None
     """For a step property (@every_step): what it has read so far of the states before and after the step."""
     repeats_steps: bool = False
@@ -138,7 +122,6 @@ class Occurrence(NamedTuple):
     enabled: bool
     """False if a guard failed; the step then has no effect."""
     chosen: tuple[Any, ...]
-    """The results of `choose`, in order."""
     sent: tuple[Message, ...]
     recorded: tuple[Event, ...]
     """The invocations and completions of client operations."""
@@ -149,12 +132,10 @@ class Occurrence(NamedTuple):
     writes: tuple[tuple[Place, Any, Any], ...]
     """Variables whose value changed: place, before, after."""
     result: Any
-    """The method's return value."""
     exception: BaseException | None
 
     @property
     def label(self) -> str:
-        """The label for traces, including the delivered message."""
         return self.instance.label(self.delivered)
 
 
@@ -179,14 +160,12 @@ def fixed_steps(model: Model) -> Iterator[Instance]:
 
 
 def action_step(model: Model, declared: Declared, args: tuple[Any, ...]) -> Instance:
-    """Return an action with these arguments."""
     act = partial(_act, model=model, declared=declared, args=args)
     fairness = declared_fairness(declared)
     return Instance("action", declared.name, args, declared.function, act, fairness=fairness)
 
 
 def batch_steps(model: Model) -> Iterator[Instance]:
-    """Yield each handler of batches at each node that it may run at."""
     for declared in model.declared("receive"):
         for node in model.layout.nodes:
             if declared.takes_several and isinstance(node, declared.options["nodes"]):
@@ -349,7 +328,6 @@ def _formula_instances(model: Model, declared: Declared, args: tuple[Any, ...]) 
 
 
 def monitor_instances(monitored: Iterable[MonitoredProperty]) -> Iterator[Instance]:
-    """Yield an instance for each property such as @linearizable, which reads its monitor's verdict."""
     for monitored_property in monitored:
         declared = monitored_property.declared
         yield Instance(
@@ -362,7 +340,6 @@ def monitor_instances(monitored: Iterable[MonitoredProperty]) -> Iterator[Instan
 
 
 def mapping_instances(model: Model, declared: Declared, spec: Model) -> Iterator[Instance]:
-    """Yield the instances of a refinement mapping. Each assigns variables of the abstract model `spec`."""
     for args in model.instances_of(declared):
         assign = partial(_assign, model=model, declared=declared, spec=spec, args=args)
         yield Instance("refines", declared.name, args, declared.function, assign)
@@ -371,8 +348,7 @@ def mapping_instances(model: Model, declared: Declared, spec: Model) -> Iterator
 def view_instances(model: Model) -> Iterator[Instance]:
     """Yield the instances of the @view methods that read variables.
 
-    A view is an abstraction of the state: the search treats states with equal views as one. The engine needs
-    integers, so each instance returns a number for its value, and 0 for None.
+    The engine needs integers, so each instance returns a number for its value, and 0 for None.
     """
     numbers: dict[Hashable, int] = {None: 0}
 

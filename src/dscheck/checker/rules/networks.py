@@ -1,4 +1,4 @@
-"""The networks, which store the messages in flight in *places*, the cells of the state.
+"""The networks, which store the messages in flight in places of the state.
 
 After s1 has sent `Ping()` to s2 twice:
 
@@ -10,16 +10,9 @@ After s1 has sent `Ping()` to s2 twice:
 A place is created by the first message that needs it. The places of one message class, or all channels, form
 a `Collection`, so that they can be counted and listed like the members of a set.
 
-The methods access the places through a run, which records what they read (*observe*), so that the engine can
-reuse it in other states. They observe as little as possible. Sending observes nothing, because `run.operate`
-changes a place without reading it, and `run.view` reads only a function of its value. Both take a name
-for the function, under which the engine caches its results, so equal names must mean equal functions.
-
-In the engine, each place has a *slot* (`Slots`), which holds the number of its value. Number 0 is the value
-without a message. A *handler* is the model's method that receives a class of messages. A `MessageFilter`
-selects the messages of one class, optionally by the values of their fields. `key(x)` is a hashable identity
-of a value, and `order(x)` its sort key in the *canonical order*, which is the same in every process. The
-attribute `place.key` is something else: the message, or the (source, destination) pair, that a place is for.
+The methods observe as little as possible, so that a footprint applies to many states. Sending observes
+nothing: it is a write or a blind update. Value code 0 of a place means that it has no message. `place.key` is
+the message, or the (source, destination) pair, that a place is for.
 """
 
 from __future__ import annotations
@@ -85,8 +78,6 @@ class Delivery(NamedTuple):
 
 
 class Network(ABC):
-    """The messages in flight, as places of one model."""
-
     def __init__(self, model: Model, slots: Slots) -> None:
         self._model, self._slots = model, slots
         self.removes_delivered = NETWORK_KINDS[model.network].removes_delivered
@@ -109,7 +100,6 @@ class Network(ABC):
         """Return the place whose key is this message, or this (source, destination) pair."""
 
     def has(self, place: Place) -> bool:
-        """Return whether `place` belongs to the network."""
         return self._places.get(key(place.key)) is place
 
     @abstractmethod
@@ -152,7 +142,6 @@ class Network(ABC):
         """Yield every message in flight in `state`, with its copies, in canonical order."""
 
     def places(self) -> list[Place]:
-        """Return every place that has been created so far."""
         return list(self._places.values())
 
     def _place(self, identity: Hashable, name: str, zero: Hashable, place_key: Hashable, group: Any) -> Place:
@@ -225,8 +214,6 @@ class UnorderedNetwork(Network):
         return lambda state: list(compress(messages, map(state.__getitem__, positions)))
 
     def delivery(self, message: Message) -> Delivery:
-        """Return the delivery of exactly this message."""
-
         def peek(run: SlotRun) -> Message | None:
             return message if self.contains(run, message) else None
 
@@ -319,7 +306,6 @@ class Queue(ComparedByIdentity):
             queue = queue._prefix
 
     def push(self, message: Message) -> Queue:
-        """Return the queue with `message` appended."""
         identity = key(message)
         longer = self._extensions.get(identity)
         if longer is None:
@@ -327,7 +313,6 @@ class Queue(ComparedByIdentity):
         return longer
 
     def map(self, function: Callable[[Message], Message]) -> Queue:
-        """Return the queue with `function` applied to every message."""
         result = self
         while result:  # find the empty queue
             result = result._prefix
@@ -357,7 +342,6 @@ class FifoNetwork(Network):
         self._empty = Queue()
 
     def place(self, message: Message) -> Place:
-        """Return the place of the message's channel."""
         return self.place_for_key((message.src, message.dst))
 
     def place_for_key(self, place_key: Any) -> Place:

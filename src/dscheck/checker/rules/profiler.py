@@ -1,15 +1,12 @@
 """The time that each method of a model takes in Python, and the line that causes most of its runs.
 
-A *tracked* run of a method is reused in all states that agree in what it has read. So a method runs once for
-each combination of results of its reads (*observations*):
+A method has one tracked run for each combination of results of its observations:
 
     require(s.up)            2 different results: log2(2) = 1
     total = sum(s.log)       64 different logs: log2(64) = 6, so this line is reported
 
 For a sample of the runs, each observation is charged to the innermost line of the model's code, with the
-logarithm of its number of different results. `list_costs` returns the totals, which `--profile` shows.
-
-An `Instance` is a method with its arguments, such as `read(c1)`. All instances of a method share one `Tally`.
+logarithm of its number of different results. `--profile` shows the totals.
 """
 
 from __future__ import annotations
@@ -45,9 +42,7 @@ class MethodCost:
     name: str
     seconds: float
     tracked_runs: int
-    """The runs whose reads and writes were recorded, for reuse in other states."""
     direct_runs: int
-    """The runs on a whole state, without tracking."""
     file: str
     """Empty for a built-in step and for updates."""
     line: int
@@ -56,7 +51,7 @@ class MethodCost:
 
 @dataclass
 class Tally:
-    """The running totals of one method."""
+    """The running totals of all instances of one method."""
 
     definition: _Line = ("", 0)
     seconds: float = 0.0
@@ -78,11 +73,8 @@ class Tally:
         self.seconds += perf_counter() - self._started
 
     def sample(self, observe: Observe) -> Observe:
-        """Return the function through which the next run reads the state.
-
-        `observe` returns the result of an observation in the current state, as a number. If the run is
-        sampled, it is wrapped to record each result and the line that reads it.
-        """
+        """Return the function through which the next run reads the state; for a sampled run, it records the
+        reads."""
         if self.tracked_runs < self._next_sample:
             return observe
         self._next_sample = self.tracked_runs + 1 + self.tracked_runs // _SAMPLE_SPACING
@@ -105,8 +97,6 @@ class Tally:
 
 
 class Profiler:
-    """The tallies of one model's methods, by name."""
-
     def __init__(self) -> None:
         self.tallies: defaultdict[str, Tally] = defaultdict(Tally)
 
@@ -124,10 +114,10 @@ class Profiler:
         seconds: float,
         sample: Mapping[int, float],
     ) -> None:
-        """Add a batch of untracked runs, which took `seconds` together.
+        """Add a batch of direct runs, which took `seconds` together.
 
-        `counts` has the number of runs of each instance, by its index (`tree`). Only some runs were timed,
-        and `sample` has their seconds by the same index. The total is divided in the same proportions.
+        `counts` has the number of runs of each tree. Only some runs were timed, and `sample` has their
+        seconds. The total is divided in the same proportions.
         """
         scale = seconds / (sum(sample.values()) or 1.0)
         for tree, count in counts.items():

@@ -1,31 +1,23 @@
-"""Slots: the engine's cells of a state, and the reads of them that a decision tree can branch on.
+"""State slots, and the observations of them that a decision tree can branch on.
 
-A state is a vector of small ints. Each *place* of the model (a variable, table entry, set member or message)
-has one `Slot` in it, which holds the number of the place's value. Values are numbered in order of appearance:
+A slot's values get their codes in order of appearance:
 
 >>> roles = Numbering("follower")
 >>> roles.number("leader"), roles.number("follower")
 (1, 0)
 
-Every state holds number 0 in a slot that is added later, so adding slots does not change states:
+Every state holds code 0 in a slot that is added later, so adding slots does not change states:
 
 >>> is_same_state([1, 2], [1, 2, 0])
 True
 
-An `Observation` is a read whose result is a small int too. It is one of these:
+The result of an observation is a small integer too. It is one of these:
 
-* the number in a slot;
-* the result of a `View`, a function of one slot's value such as ``len(log)``, which the engine has as a
-  table;
-* the size or the next member of a `Group`, the slots of one set or dict.
+* the value code in a slot;
+* the result of a `View`, which the engine has as a table;
+* the size or the next member of a `Group`.
 
-The engine caches each method of the model in a *decision tree*, whose inner nodes are observations. A
-*tracked* run of the method records its observations, and so adds a branch that serves every state with the
-same results. A *direct* run records nothing, and serves one state. `Rules` is the engine's store of slots and
-trees. It knows only numbers, so the classes here report each new value and view result to it.
-
-The slots, views, groups and observations are numbered too. Their attribute `number` is that id in the engine,
-and not the number of a value.
+The classes here report each new value and view result to the engine.
 """
 
 from __future__ import annotations
@@ -45,7 +37,7 @@ if TYPE_CHECKING:
     from dscheck._engine import Step as EngineStep
 
 State = Sequence[int]
-"""The value number of each slot; slots beyond its end hold 0."""
+"""The value code of each slot; slots beyond its end hold 0."""
 
 Function = Callable[[Any], Hashable]
 
@@ -60,7 +52,6 @@ _MAX_VIEW_RESULTS: Final = 10_000
 
 
 def trim_state(state: State) -> tuple[int, ...]:
-    """Return a state without the zeros of slots that were allocated later."""
     end = len(state)
     while end and not state[end - 1]:
         end -= 1
@@ -68,12 +59,11 @@ def trim_state(state: State) -> tuple[int, ...]:
 
 
 def pad_state(state: State, slots: int) -> list[int]:
-    """Extend a state with 0 for each slot that was allocated after it."""
     return [*state, *[0] * (slots - len(state))]
 
 
 def state_at(path: Sequence[EngineStep], index: int) -> list[int]:
-    """Return the state after a step of a path, which is a run of the model as the engine gives it.
+    """Return the state after a step of a path through the state graph.
 
     Each entry has the step's decision tree, its choices and the state. Entry 0 has only the first state.
     """
@@ -82,12 +72,11 @@ def state_at(path: Sequence[EngineStep], index: int) -> list[int]:
 
 
 def is_same_state(first: State, second: State) -> bool:
-    """Return whether two states are equal. Slots that were allocated later are 0 in the shorter one."""
     return trim_state(first) == trim_state(second)
 
 
 def number_at(state: State, slot: int) -> int:
-    """Return the value number in a slot, which may have been added after the state was encoded."""
+    """Return the value code in a slot, which may have been added after the state was encoded."""
     return state[slot] if slot < len(state) else 0
 
 
@@ -166,9 +155,8 @@ class View:
         self._rules, self.slot, self._function = rules, slot, function
         self._engine_number = rules.add_view(slot.number)
         self.results: list[int] = []
-        """The number of the function's result, for each value number of the slot."""
+        """The number of the function's result, for each value code of the slot."""
         self.outputs = Numbering()
-        """The function's different results."""
         self.observation = Observation(
             rules.observe_view(self._engine_number),
             lambda state: self.results[number_at(state, slot.number)],
@@ -217,14 +205,13 @@ class Slot:
         return self._numbering.values
 
     def number_of(self, value: Hashable) -> int:
-        """Return the number of a value in this slot, interning it if it is new."""
         number = self._numbering.number(value)
         self.grow()
         return number
 
     def find(self, value: Hashable) -> int | None:
         """Return the number of a value; None if the slot has never had it."""
-        # A monitor's slot holds the state of a property such as @linearizable, and has another kind of table.
+        # A monitor's slot has another kind of table.
         assert isinstance(self._numbering, Numbering), "the values of a monitor are not looked up"
         return self._numbering.find(value)
 
@@ -263,7 +250,6 @@ class Slot:
         return self._views[name]
 
     def observations(self) -> set[int]:
-        """Return the engine's numbers of all observations of this slot."""
         return {self.observation.number, *(view.observation.number for view in self._views.values())}
 
 
@@ -284,7 +270,6 @@ class Group:
         )
 
     def join(self, slot: Slot) -> None:
-        """Append a place at the next position."""
         self.places.append(slot.place)
         self.slots.append(slot.number)
         self._rules.extend_group(self.number, slot.number)
@@ -308,5 +293,4 @@ class Group:
         return 0
 
     def observations(self) -> set[int]:
-        """Return the engine's numbers of all observations of this group."""
         return {self.size.number, *(observation.number for observation in self._next.values())}

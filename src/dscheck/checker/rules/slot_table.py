@@ -1,8 +1,6 @@
-"""The slot table of one model: it maps the places of the model's state to the slots of the engine's.
+"""The slot table of one model: it maps the places of the model's state to the engine's state slots.
 
-A *place* is a variable, table entry, set member or message. Its *slot* is a position in the engine's state
-vector, and holds the number of its value. A place is first declared, with the value that has number 0. It
-gets its slot when it is first used:
+A place is first declared, with the value that has code 0. It gets its slot when it is first used:
 
 >>> slots, term = Slots(Rules()), Place(None, "term")
 >>> slots.declare(term, zero=0)
@@ -11,16 +9,7 @@ gets its slot when it is first used:
 >>> slots.value(term, [1]), slots.value(term, [])
 (7, 0)
 
-The slots of one `Collection` (a set, a dict or some messages) form a *group*, which the engine can count and
-iterate. An *operator* is a function from value to value, such as "append 1", that the engine has as a table.
-It applies one as a *blind update*, without the method having read the value.
-
-A place is a member of its collection while its slot is not 0. A state may be shorter than the number of
-slots, and then has 0 in the rest. `Rules` is the engine's store of slots, groups and operators. The attribute
-`number` of a slot is its position in the state, and not the number of a value.
-
-An *observation* is a read of the state that the engine records and identifies by a number: a slot's value, a
-function of that value, or a group's size or next member.
+A place is a member of its collections while its slot is not 0.
 """
 
 from __future__ import annotations
@@ -62,8 +51,6 @@ class _Declarations(dict[Place, _Declaration]):
 
 
 class Slots:
-    """Every place of one model that has, or may get, a slot."""
-
     def __init__(self, rules: Rules, *, batches_values: bool = True) -> None:
         """Without `batches_values`, new values are reported one at a time, as old checkpoints need."""
         self._batches_values = batches_values
@@ -85,7 +72,7 @@ class Slots:
         """The arguments of `select` for each of its results."""
 
     def declare(self, place: Place, zero: Hashable, within: Collection | None = None) -> None:
-        """Declare the value number 0 of `place`, and the collection that it is in when it is not 0."""
+        """Declare the value code 0 of `place`, and the collection that it is in when it is not 0."""
         if place not in self._declared:
             self._declared[place] = _Declaration(zero, [] if within is None else [within])
 
@@ -96,19 +83,15 @@ class Slots:
             self._join_groups(self._slots[place], within)
 
     def adopt(self, place: Place, values: Values) -> None:
-        """Declare a place whose values already have their own numbering.
-
-        An example is the state of a monitor, the automaton that checks a property such as @linearizable.
-        """
+        """Declare a place whose values already have their own numbering, as the states of a monitor do."""
         self._declared[place] = _Declaration(values.values[0], [])
         self._adopted[place] = values
 
     def within(self, place: Place) -> list[Collection]:
-        """Return the collections that `place` belongs to."""
         return self._declared[place].collections
 
     def has(self, place: Place) -> bool:
-        """Return whether `place` has a slot; if not, it holds its value number 0 in every state."""
+        """Return whether `place` has a slot; if not, it holds its value code 0 in every state."""
         return place in self._slots
 
     def count_values(self) -> int:
@@ -116,7 +99,6 @@ class Slots:
         return sum(len(slot.values) for slot in self._slots.values())
 
     def __getitem__(self, place: Place) -> Slot:
-        """Return the slot of a declared place, allocating it at the first use."""
         return self._slots.get(place) or self.allocate(place)
 
     def allocate(self, place: Place) -> Slot:
@@ -162,7 +144,6 @@ class Slots:
         return sorted(places, key=self._key_orders.__getitem__)
 
     def all(self) -> list[Slot]:
-        """Return all slots, in order of allocation."""
         return list(self._slots.values())
 
     def groups(self) -> list[tuple[Collection, Group]]:
@@ -170,7 +151,6 @@ class Slots:
         return list(self._groups.items())
 
     def group(self, collection: Collection) -> Group:
-        """Return the group of a collection, creating it at the first use."""
         if collection not in self._groups:
             self._groups[collection] = Group(self._rules)
         return self._groups[collection]
@@ -183,14 +163,13 @@ class Slots:
         return self._operators[place, name]
 
     def define(self, operator: int, before: Sequence[int]) -> None:
-        """Extend the engine's table of `operator` to the given value numbers.
+        """Extend the engine's table of `operator` to the given value codes.
 
         The table is filled on demand. If a slot has the values `()` and `(1,)`, then "append 1" maps number 0
         to 1. For number 1, it gives the new value `(1, 1)`, which gets number 2.
         """
         slot, function = self._updates[operator]
-        # An `Update` computes the new numbers itself. `grow` then reports the slot's new values to the
-        # engine.
+        # `grow` reports the values that the `Update` has added.
         if isinstance(function, Update):
             after = function.apply_to_numbers(before)
             slot.grow()
@@ -212,7 +191,6 @@ class Slots:
         )
 
     def find_subject(self, observation: int) -> Slot | Group:
-        """Return the slot or group that an observation reads."""
         if observation not in self._observed:
             subjects: Iterable[Slot | Group] = (*self._slots.values(), *self._groups.values())
             self._observed = {number: subject for subject in subjects for number in subject.observations()}
@@ -224,7 +202,6 @@ class Slots:
         return subject.slots if isinstance(subject, Group) else (subject.number,)
 
     def updated_slot(self, operator: int) -> int:
-        """Return the slot that a blind update changes."""
         slot, _ = self._updates[operator]
         return slot.number
 
@@ -233,7 +210,7 @@ class Slots:
         return slot.place
 
     def apply(self, state: State, writes: list[tuple[int, int]], operators: list[int]) -> list[int]:
-        """Return the state after `writes`, which are (slot, value number) pairs, and the blind updates."""
+        """Return the state after `writes`, which are (slot, value code) pairs, and the blind updates."""
         after = [number_at(state, slot) for slot in range(len(self._slots))]
         for slot, number in writes:
             after[slot] = number
@@ -243,12 +220,10 @@ class Slots:
         return after
 
     def value(self, place: Place, state: State) -> Any:
-        """Return the value of `place` in `state`."""
         slot = self._slots.get(place)
         return self.decode(place, 0 if slot is None else number_at(state, slot.number))
 
     def decode(self, place: Place, number: int) -> Any:
-        """Return the value with this number at `place`."""
         return self._slots[place].values[number] if place in self._slots else self._declared[place].zero
 
     def encode(self, values: dict[Place, Any]) -> list[int]:

@@ -1,22 +1,13 @@
 """`System`: what a search needs of a model. It runs Python when the engine's decision trees lack a state.
 
-The engine has one decision tree for each *instance*, a step or predicate with its arguments. A path of the
-tree is the *footprint* of an earlier run: its reads and choices, and its outcome. A search calls back:
+A search calls back:
 
     learn([(tree, state, picks)])       no path of the tree matches the state. Python runs the instance, with
                                         `picks` as its first choices, and adds the footprints.
     learn_updates([(operator, value)])  the table of an update lacks that value. Python computes the entry.
 
-A `tree` is the index of an instance in `instances`. A state is a list with the number of each variable's
-value, as assigned by `encoding`. An *update*, such as "append 1", changes a variable without reading it. The
-engine knows it by a number, its `operator`, and has a table from the old value to the new one.
-
-The base class `CompiledModel` makes the runs, and holds the engine's trees and tables in `rules`. This
-subclass selects the instances, and adds:
-
-* direct runs, which record no footprint, for the methods whose footprints are rarely reused (direct/);
-* symmetry reduction (reduction/);
-* the audits, which check that the methods depend on nothing but the state (audits/).
+The base class `CompiledModel` makes the runs. This subclass selects the instances, and adds direct runs,
+symmetry reduction and the audits.
 """
 
 from __future__ import annotations
@@ -99,7 +90,6 @@ class System(CompiledModel):
         for start in model.layout.starts:
             self.register_messages(start.sent)
         self._add(predicate_instances(model, selected))
-        # A monitor is an extra part of the state, which checks a property such as @linearizable.
         self._add(monitor_instances(self.encoding.monitored))
         for declared in model.declared("refines"):
             if declared.name in selected:
@@ -186,7 +176,7 @@ class System(CompiledModel):
             self._update_permutations()
 
     def learn_updates(self, gaps: list[tuple[int, int]]) -> None:
-        """Extend the tables of updates. Each gap is an operator and a value number that its table lacks."""
+        """Extend the tables of updates. Each gap is an operator and a value code that its table lacks."""
         with self._timed():
             for operator, group in groupby(gaps, key=itemgetter(0)):
                 with self.profiler.tallies[f"updates of {self.encoding.slots.updated_place(operator).name}"]:
@@ -206,8 +196,8 @@ class System(CompiledModel):
     def enable_symmetry(self, classes: Sequence[Sequence[Atom]], max_compared: int | None = None) -> None:
         """Make searches keep one state of each orbit under permutations within these classes of atoms.
 
-        An atom is a node, or a string of a domain. The symmetry is only presumed: the engine checks it, by
-        comparing each step with its permuted counterparts. `max_compared` limits these comparisons.
+        The symmetry is only presumed: the engine checks it, by comparing each step with its permuted
+        counterparts. `max_compared` limits these comparisons.
         """
         from dscheck.checker.rules.reduction.permutations import PermutationTables
 
@@ -231,7 +221,6 @@ class System(CompiledModel):
             self.spec.disable_symmetry()
 
     def _add_symmetry_check(self, tree: int) -> None:
-        """Add a tree with which the engine checks that a step or predicate is symmetric."""
         instance = self.instances[tree]
         self.rules.add_symmetry_tree(tree)
         self.instances.append(
@@ -239,7 +228,6 @@ class System(CompiledModel):
         )
 
     def _update_permutations(self) -> None:
-        """Extend the permutation tables to all new values and trees."""
         if self._permutations is not None:
             self._permutations.update()
         if self.spec is not None:

@@ -1,15 +1,20 @@
 """Checks that a model's methods depend only on the state.
 
-The engine records what a run of a method read and wrote, its *footprint*, and reuses that in other states.
-This is wrong for a method that also depends on something else, such as a global, a clock or a random number.
+Reusing a footprint is wrong for a method that also depends on something else, such as a global, a clock or a
+random number. That is *hidden state*.
 
-    reachable.py      before the search, finds the mutable objects and caches that the methods can reach,
-                      by the names in their code (notation/code_names.py)
-    surroundings.py   during the search, compares those objects with their snapshots.py, and watches for
-                      randomness.py
-    hidden_state.py   afterwards, repeats a sample of the footprints
-    dict_order.py     repeats some runs with the keys of dicts in other orders, and with shared containers
-                      (variations.py)
-    identity.py       repeats some runs with equal values as one object, and as separate objects
-                      (object_run.py); if that matters, identity_search.py compares the search with Python
+    reachable.py         before the search, finds the mutable objects and caches that the methods can reach
+    snapshots.py         copies and restores such an object
+    randomness.py        detects the use of random numbers and clocks
+    surroundings.py      during the search, watches for both
+    hidden_state.py      afterwards, repeats a sample of the footprints
+    dict_order.py        repeats some runs with the keys of dicts in other orders, and with shared containers
+    variations.py        compares the outcomes of one such run
+    identity.py          repeats some runs with equal values as one object, and as separate objects
+    object_run.py        the method run for that
+    identity_search.py   if that matters, compares the search with what Python's own objects give
+
+An object of the surroundings is *owned* if attributes and items alone lead to it from the model, a node or
+one of their classes. Otherwise it is *shared*, as a global is. A change to an owned object is usually an
+error, whereas one to a shared object may be a harmless log or cache.
 """

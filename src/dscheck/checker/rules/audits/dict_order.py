@@ -59,7 +59,6 @@ class _Sample:
         self._count = 0
 
     def offer(self, count: int, describe: Callable[[int], tuple[Sequence[int], State]]) -> None:
-        """Offer some runs, which `describe` gives by their index."""
         first, self._count = self._count, self._count + count
         while (position := len(self.kept) * self.stride) < self._count:
             trees, state = describe(position - first)
@@ -111,7 +110,6 @@ class DictOrderAudit:
         self._samples[self._system.instances[tree].name, has_met_order].offer(1, lambda _: ((tree,), state))
 
     def sample_batch(self, batch: DirectBatch) -> None:
-        """Note direct runs."""
         self._direct_runs.offer(len(batch), batch.describe)
 
     def describe_assumption(self) -> Iterator[str]:

@@ -1,8 +1,6 @@
 """The audit for hidden state: repeats recorded runs, to detect methods that depend on more than the state.
 
-A *footprint* records what one run of a method read (its `path`) and its outcome (its `leaf`). The engine
-reuses it wherever the reads have the same results, which is sound only if the method is a function of them.
-This one is not:
+Reusing a footprint is sound only if the method is a function of its reads. This one is not:
 
     def vote(self, v):
         global calls
@@ -15,17 +13,6 @@ footprint has for it. If a run reads something else, or has another outcome, it 
 
 If the search has changed an object outside the state, like `calls`, that may be a harmless cache or log. The
 audit then repeats a larger sample, also with the object's earlier contents.
-
-Terms:
-
-* An *instance* is one method with its arguments. Its footprints form a *tree*, and the variable `tree` is its
-  index in `system.instances`.
-* A `path` is a list of (code, result). A code of 0 or more identifies an *observation*, which is a read of
-  the state. A negative code is a nondeterministic choice, and its result is the *pick*, the alternative that
-  was taken. The leaf `DISABLED` means that a guard was false.
-* The *surroundings* are the objects outside the state that the methods can reach. `surroundings.check`
-  compares them with snapshots. It raises for a change that is certainly hidden state, and notes any other in
-  `changed`. A *version* is their contents at some earlier moment of the search.
 """
 
 from __future__ import annotations
@@ -61,20 +48,13 @@ def audit(
 ) -> int:
     """Repeat stored footprints, and return how many, not counting those of the extended audit.
 
-    Args:
-        system: The model, with the footprints that the search has recorded.
-        direct: The runner of the methods that the search ran on built-in objects, without footprints. It
-            repeats a sample of its own runs.
-        sample: The number of footprints to repeat; None for all.
-        seconds: The time limit; None for no limit.
-        seed: Chooses the sample.
+    `sample` is the number of footprints to repeat, or None for all. `seconds` is the time limit, if any.
+    `direct` repeats a sample of its own runs.
     """
     budget = Budget(Limits(seconds=seconds))
     surroundings = system.surroundings
     if surroundings is not None:
         surroundings.check()
-        # This rejects a `before(...)` in a property that never read a variable, and so cannot differ from the
-        # value after the step.
         surroundings.check_before_calls()
     count = 0
     for tree, path, leaf in _sample_footprints(system, sample, Random(seed)):
@@ -133,8 +113,7 @@ def _sample_footprints(
     quota = None if sample is None else ceil(sample / max(len(trees), 1))
     for tree in trees:
         delivery = system.instances[tree].delivery
-        # A *delivery* is an instance that receives one message. It is disabled while the message's `presence`
-        # in the network reads 0. That path is built in, and did not come from a run.
+        # The path on which a delivery's message is absent is built in, and did not come from a run.
         builtin_path = [(delivery.presence.number, 0)] if delivery else None
         learned = [(path, leaf) for path, leaf in system.rules.footprints(tree) if path != builtin_path]
         random.shuffle(learned)

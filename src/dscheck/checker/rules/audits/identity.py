@@ -7,9 +7,6 @@ In Python, this guard is true. But a state does not record whether two equal val
 search may find it false. `find_dependent_method` therefore repeats a sample of the runs three times: with all
 equal values as one object, with all as separate objects, and with the objects that the search stored. If the
 outcomes differ, identity_search.py finds out whether the search has differed from Python.
-
-A `tree` is the number of a method with its arguments. `is_rebuilt` is true of records, tuples and frozensets,
-and `rebuild` applies a function to all their parts.
 """
 
 from __future__ import annotations
@@ -41,7 +38,6 @@ class IdentityAudit:
 
     def __init__(self, system: CompiledModel, direct: DirectRunner) -> None:
         self._system, self._direct = system, direct
-        """`direct` runs the methods whose reads are not tracked, and keeps its own sample of those runs."""
         self._counts: Counter[str] = Counter()
         self._samples: list[tuple[int, State]] = []
 
@@ -55,8 +51,7 @@ class IdentityAudit:
     def find_dependent_method(self, counterexample: Sequence[EngineStep], budget: Budget) -> str:
         """Return a method that depends on whether equal values are one object; empty if none is found."""
         system = self._system
-        # `surroundings` has examined the model's code, and knows whether it uses `is` or `id` at all. It is
-        # None if the checks for hidden state are off.
+        # `surroundings` is None if the checks for hidden state are off.
         if (
             system.surroundings is None
             or not system.surroundings.may_compare_identity

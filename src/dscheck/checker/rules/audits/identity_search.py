@@ -4,11 +4,10 @@
     self.first = self.second = Job(1)           one object
 
 For the ordinary search, these steps give the same state. Here they give two, because each state comes with
-the objects that its steps have written. Every method runs on these objects and as in the ordinary search (a
-*tracked* run), and the outcomes must agree.
+the objects that its steps have written. Every method runs both on these objects and in an ordinary tracked
+run, and the outcomes must agree.
 
-A `tree` is the number of a method with its arguments, and `picks` are the options that its `choose` calls
-took. The *parts* of a value are the records, tuples and frozensets in it; only their identity is followed.
+Only the identity of records, tuples and frozensets is followed. These are called the *parts* of a value.
 """
 
 from __future__ import annotations
@@ -155,7 +154,7 @@ class IdentitySearch:
         return ObjectRun(self._system, visit.state, visit.objects.get, picks)
 
     def _outcome_of(self, tree: int, state: State, tracked: Footprint) -> Any:
-        """Return the outcome of a tracked run, given by its record (footprint), in the form of `perform`."""
+        """Return the outcome of a tracked run in the form of `perform`."""
         if tracked.error is not None:
             return type(tracked.error)
         if self._system.instances[tree].kind not in STEPS:
@@ -177,7 +176,6 @@ class IdentitySearch:
 
 
 def _list_parts(values: Iterable[Any]) -> list[Any]:
-    """Return the records, tuples and frozensets in these values."""
     parts = []
 
     def collect(part: Any) -> Any:

@@ -1,7 +1,7 @@
 """`ObjectRun`: a run of a method in which the caller decides which of several equal objects it reads.
 
-A search stores one object for all equal values of a *place*: a variable, table entry or set member. To test a
-method that applies `is`, the audit of identity runs it with other objects, and compares the outcomes.
+A search stores one object for all equal values of a place. To test a method that applies `is`, the audit of
+identity runs it with other objects, and compares the outcomes.
 """
 
 from __future__ import annotations
@@ -67,10 +67,8 @@ class ObjectRun(TrackedRun):
 
 
 def perform(system: CompiledModel, tree: int, state: State, run: ObjectRun) -> Any:
-    """Run the method with the number `tree`.
-
-    Return its outcome: a predicate's result, the successor state, None if disabled, or an exception's class.
-    """
+    """Run an instance; return a predicate's result, the next state, None if disabled, or an exception's
+    class."""
     instance = system.instances[tree]
     run.is_step = instance.kind in STEPS
     try:

@@ -5,14 +5,11 @@ report "holds" wrongly. So this raises `HiddenState`, which recommends `choose`.
 
 Detection has two stages, because the second slows a run down:
 
-1. Before the search, reachable.py finds out whether the model's code names a *source*, a clock or generator,
-   with `is_source` and `may_use_source`.
-2. If it does, every run is in `forbid_nondeterminism`, whose profile hook sees all calls of built-in
-   functions.
-
-A *run* is one execution of a model's method. A *source* in stage 1 is either an object that the code refers
-to (`is_source`), or an attribute that it may take from a module or class, as in `os.urandom`
-(`may_use_source`). For the latter, `names` are the global and attribute names that occur in the code.
+1. Before the search, reachable.py finds out whether the model's code names a *source*, a clock or
+   generator: as an object (`is_source`), or as an attribute of a module or class, such as `os.urandom`
+   (`may_use_source`).
+2. If it does, every method run is in `forbid_nondeterminism`, whose profile hook sees all calls of
+   built-in functions.
 """
 
 from __future__ import annotations

@@ -1,29 +1,24 @@
 """A walk over everything outside the state that the methods of a model can reach.
 
-    LOG = []                           a *shared* mutable object, which `deposit` names
+    LOG = []                           a shared mutable object, which `deposit` names
 
     class Bank(Model):
         def setup(self):
-            self.ledger = Ledger()     an *owned* mutable object: it belongs to the model
+            self.ledger = Ledger()     an owned mutable object
 
         @action
         def deposit(self):
             LOG.append(time.time())    a clock, so `may_be_nondeterministic` is set
 
-Creating a `Reachable` performs the walk, and surroundings.py then watches the objects during the search. A
-change to an owned object is usually an error, whereas one to a shared object may be a harmless log or cache.
-
 The walk follows the attributes of the model, its nodes and their classes. From each function, it follows the
 globals that its bytecode names, its closure and its defaults. It does not enter the code of libraries,
 which are the standard library, installed packages, and dscheck itself apart from its catalogue of models.
 
-An object is owned if attributes and items alone lead to it from the model, a node or one of their classes.
 What only a function or a parameter of the model leads to is shared. The owned objects are walked first, so an
 object that is reachable in both ways counts as owned, unless it is the value of a parameter.
 
-To *watch* an object is to add a `Mutable` for it to `mutables`. A `Mutable` takes shallow snapshots of the
-object for later comparison, so each nested object needs its own. A *variable* of the model is one declared
-with `var`, which is part of the state.
+To watch an object is to add a `Mutable` for it. That takes only shallow snapshots, so each nested object
+needs its own.
 """
 
 from __future__ import annotations
@@ -87,7 +82,6 @@ class Reachable:
         self.caches: list[tuple[Any, FunctionType]] = []
         """Each `cached_property` or `lru_cache` with its function."""
         self.may_be_nondeterministic = False
-        """Whether the model can reach a source of random numbers or a clock."""
         self.may_compare_identity = False
         """Whether a function uses `id` or `is`, and so can distinguish equal objects. A test for None in a
         condition does not count."""
@@ -305,15 +299,12 @@ class Reachable:
             yield from self._visit_object(name, value, is_owned)
 
     def _visit_object(self, name: str, value: Any, is_owned: bool) -> Iterator[_Named]:
-        """Watch the attributes of an object, and yield them."""
         cls: Any = type(value)
         # An object with neither a `__dict__` nor `__slots__` has no attributes of its own.
         if not cls.__dictoffset__ and not inspect_type(cls).slots:
             return
         is_owner = issubclass(cls, Model | Node)
         is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-        # `only_grows` declares that a change can only add attributes, so that one comparison at the end finds
-        # it.
         mutable = snapshots.watch_attributes(name, value, is_owned, only_grows=is_owner or is_frozen)
         self.mutables.append(mutable)
         if not mutable.only_grows:
@@ -322,7 +313,6 @@ class Reachable:
         yield from ((f"{name}.{key}", part) for key, part in parts if not (is_owner and key in _INTERNAL))
 
     def _visit_class(self, cls: type, is_owned: bool) -> Iterator[_Named]:
-        """Watch the attributes of a user's class, and yield its members."""
         if self._is_library(cls.__module__):
             return
         is_model = issubclass(cls, Model)

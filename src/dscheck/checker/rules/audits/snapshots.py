@@ -1,9 +1,5 @@
 """Snapshots of the mutable objects outside the state, to detect and undo a model's changes to them.
 
-The search tracks only a model's declared variables, its *state*. If a method of the model changes any other
-object, such as a global list, its later calls may give other results in the same state. The audit detects
-that by comparing snapshots from before and after such calls.
-
 Each `watch_` function returns a `Mutable`, which takes and restores shallow copies of one kind of object:
 
 >>> log = ["started"]
@@ -73,7 +69,6 @@ def is_filled_in(old: Any, new: Any) -> bool:
 
 
 def watch_container(name: str, value: Any, is_owned: bool) -> Mutable:
-    """Return the Mutable for a list, deque, set or dict, or an instance of a subclass."""
     cls: Any = next(cls for cls in (list, deque, set, dict) if isinstance(value, cls))
     if cls is dict:
         return Mutable(name, partial(_copy_dict, value), partial(_refill_dict, value), is_owned)
@@ -101,7 +96,6 @@ def _refill_dict(value: Any, content: dict[Any, Any]) -> None:
 
 
 def watch_attributes(name: str, value: Any, is_owned: bool, only_grows: bool) -> Mutable:
-    """Return the Mutable for the attributes of an object or class."""
     cls: Any = type(value)
     slots = () if isinstance(value, type) else [slot for slot, _ in inspect_type(cls).slots]
     # `write` uses the methods of `base`, to bypass a `__setattr__` such as that of a frozen dataclass.

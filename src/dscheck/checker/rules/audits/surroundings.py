@@ -1,14 +1,12 @@
-"""Watches a model's *surroundings* in a search: the objects outside the state that its methods can reach.
+"""Watches a model's surroundings during a search.
 
-The search reuses the result of a method's run in other states, which is wrong if the result depends on such
-an object, and the object changes:
+Reusing a footprint is wrong if the result depends on an object outside the state, and that object changes:
 
     self.ledger.total += 1     changes an object that belongs to the model: this raises HiddenState
     self.memo.table[n] = n     only adds a key, as a cache of constants does: the change is recorded
     LOG.append("voted")        changes a global, which may be a mere log: the change is recorded
 
-Every run goes through `Surroundings.watch`, which compares the objects with their snapshots. After the
-search, the audit in hidden_state.py repeats some runs with the earlier contents (`versions`) of the changed
+After the search, the audit in hidden_state.py repeats some runs with the earlier contents of the changed
 objects, to see whether these matter. The whole sequence, for `LOG` above, is:
 
     Surroundings(model)   finds the reachable objects, and takes the first snapshot: LOG is []
@@ -16,9 +14,6 @@ objects, to see whether these matter. The whole sequence, for `LOG` above, is:
     check()               after the search, compares all objects once more
     with preserve():      the audit calls `restore` with each of the `versions`, repeats runs, and fails if an
                           outcome differs; afterwards LOG has its final contents again
-
-An *instance* is a step or property with fixed arguments, and a *run* is one execution of it. Each object is
-watched through a `Mutable`, whose `read` takes a snapshot and whose `write` restores one.
 """
 
 from __future__ import annotations
@@ -113,8 +108,6 @@ class Surroundings:
         """Held while a method of the model runs, which may temporarily replace the attributes of nodes."""
         with self._lock:
             self._reachable = reachable = Reachable(model)
-        # What the model's code might do, going by the names and operators in it: use randomness or a clock,
-        # apply `is` or `id`, or inspect its callers' frames. Other modules add checks or omit shortcuts then.
         self.may_be_nondeterministic = reachable.may_be_nondeterministic
         self.may_compare_identity = reachable.may_compare_identity
         self.may_inspect_frames = reachable.may_inspect_frames
@@ -125,10 +118,7 @@ class Surroundings:
         A cache would return the value from another state. So each run gets this dict, to reject such a read.
         """
         self.before_reads: dict[CodeType, bool] = {}
-        """For each function passed to `before`: whether it has read a variable. The runs fill this in.
-
-        In a property of steps, `before(lambda: s.term)` evaluates the function in the state before the step.
-        """
+        """For each function passed to `before`: whether it has read a variable. The runs fill this in."""
         for cache, function in reachable.caches:
             if reachable.may_read(function.__code__):
                 self.cached[id(function.__code__)] = f"{function.__qualname__} is cached"

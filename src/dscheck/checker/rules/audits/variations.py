@@ -39,7 +39,6 @@ class Branch(NamedTuple):
     result: object
     """The number of its effects or of its result, or the class of its exception."""
     written: frozenset[int]
-    """The slots that it writes."""
 
     def follows_from(self, other: Branch) -> bool:
         return self.result == other.result and self.observations <= other.observations

@@ -1,8 +1,8 @@
 """Describes a model's variables and slots to the engine's `DirectState`, which runs methods on them.
 
-A *cell* is a variable or an entry of a table. The engine thaws it into built-in objects when a method reads
-it, and turns what the method leaves in it into writes of slots (engine/src/python/direct/). It calls back for
-what it has not seen before: a value, a member of a set or dict, or an assigned object of another class.
+The engine thaws a cell into built-in objects when a method reads it, and turns what the method leaves in it
+into writes of state slots (engine/src/python/direct/). It calls back for what it has not seen before: a
+value, a member of a set or dict, or an assigned object of another class.
 """
 
 from __future__ import annotations
@@ -112,13 +112,11 @@ class Cell:
 
 
 class Cells:
-    """The cells and slots of one model."""
-
     def __init__(self, encoding: Encoding, outcomes: Encoding, merges_items: bool) -> None:
         """The rules of `outcomes` number the effects. `merges_items` lets equal items become one object."""
         self.encoding, layout = encoding, encoding.layout
         self.numbers: list[int] = []
-        """The current state: the value number of each connected slot. The engine keeps it up to date."""
+        """The current state: the value code of each connected slot. The engine keeps it up to date."""
         self.state = DirectState(
             outcomes.rules,
             self.numbers,

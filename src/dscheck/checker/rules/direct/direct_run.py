@@ -5,9 +5,9 @@ lists what the method does, and sets `has_effects`:
 
     s.send(peer, Vote())      adds the message to `sent`
     s.acks += 1               binds the counter, whose commit adds its new value to `written`
-    run.take_effects()        returns the changes to the slots; for messages, a `TrackedRun` computes them
 
-One object serves all runs of an executor.
+Afterwards, `take_writes` and `encode_messages` return the changes to the state slots. One object serves all
+runs of an executor.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 Changes = list[tuple[int, int]]
-"""(slot, value number) pairs."""
+"""(slot, value code) pairs."""
 
 
 class DirectRun(Run):
@@ -57,13 +57,12 @@ class DirectRun(Run):
         self.abstract = Cells(abstract, encoding, merges_items) if abstract else None
         self.key_orders = encoding.key_orders
         self.has_effects = False
-        """Whether `clear` or `take_effects` must follow the method."""
+        """Whether the method has done anything besides using cells, so that `clear` must follow it."""
         self.written: dict[Place, Any] = {}
         self.sent: list[Message] = []
         """Identical messages are one object, in all runs."""
         self.taken: list[Message] = []
         self.recorded: list[Event] = []
-        """The invocations and responses of client operations."""
         self.delivered: Message | None = None
         self._encoding, self._state = encoding, self.cells.state
         self._bindings: Bindings | None = None
@@ -189,7 +188,6 @@ class DirectRun(Run):
         return self._state.choose(options)
 
     def evaluate_before(self, function: Callable[[], Any]) -> Any:
-        """Return what a function gives in the state before the step."""
         # The caller must be a step property, and not inside `before` already.
         if self._is_before or not self._state.switch_state():
             raise Unsupported

@@ -82,8 +82,6 @@ class _Fork:
 
 
 class Forks:
-    """The forks of one search."""
-
     def __init__(self) -> None:
         self.batch_seconds = 0.0
         """The time of the last batch that the search has run itself."""

@@ -1,8 +1,8 @@
 """A hook around the direct runs of steps, for `dscheck mutate`.
 
 The code of a mutant must know whether it is running in a step or a property, and where each step begins. A
-tracked run is a new object for each call, which shows both. But all direct runs share one object. So mutation
-testing installs a wrapper with `wrapping_steps`, and the executor calls each step through `wrap_step`.
+tracked run is a new object for each call, which shows both. But all direct runs share one object, so mutation
+testing wraps each step.
 """
 
 from __future__ import annotations

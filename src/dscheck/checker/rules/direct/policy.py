@@ -1,21 +1,16 @@
 """Decides for each method of a model whether its next runs are tracked or direct.
 
-A *tracked* run records a footprint (its reads and writes), which the engine reuses in other states. It costs
-as much as some dozens of *direct* runs, which record nothing, and so pays only if it is reused that often.
-That is not known in advance.
+A tracked run costs as much as some dozens of direct runs, and so pays only if its footprint is reused that
+often. That is not known in advance.
 
 So each method has a budget for tracked runs, its *allowance*, in units of one recorded read. For example, a
 run that reads 12 variables costs 8 + 12 = 20 units, so the first allowance of 6,000 pays for 300 of them.
 While the allowance is used up, the method runs directly in the states that its footprints do not cover. The
 allowance grows with the work that the search does anyway, so a method can return to tracked runs.
 
-The engine calls `Policy.plan` before each round of runs. A `tree` is the number of an *instance*, a method
-with its arguments. All inputs are counts, so the decision is the same in every process.
-
-A *round* is a batch of runs that the engine needs, because no footprint covers their states. An *evaluation*
-is one instance in one state, whether a footprint or a run answers it. An instance's `kind` is its decorator,
-such as "action" or "always", or else "fault". STEPS are the kinds that change the state. The numbers below
-are tuning values: they affect speed, not results.
+All inputs are counts, so the decision is the same in every process. An *evaluation* is one instance in one
+state, whether a footprint or a run answers it. The constants are tuning values: they affect speed, not
+results.
 """
 
 from __future__ import annotations
@@ -90,7 +85,7 @@ class Method:
     A property whose footprints read nothing is reported as vacuous, so it stays tracked until one does.
     """
     has_trigger: bool = False
-    """For @leads_to: whether its first condition has held in a direct run. Only other modules use it."""
+    """For @leads_to: whether its first condition has held in a direct run."""
     trees: list[int] = field(default_factory=list)
     tracked_runs: int = 0
     tracked_cost: int = 0
@@ -127,8 +122,6 @@ class Method:
 
 
 class Policy:
-    """Keeps the counts of a system's methods, and plans each round of queries."""
-
     def __init__(self, instances: Sequence[Instance], slots: Slots, mode: Direct) -> None:
         self.mode = mode
         self.methods: dict[Hashable, Method] = {}
@@ -143,7 +136,6 @@ class Policy:
         return sum(method.tracked_cost + _RUN_COST * method.direct_runs for method in self.methods.values())
 
     def method_of(self, tree: int) -> Method:
-        """Return the method of a tree."""
         if tree >= len(self._method_of):
             self._add_new_trees()
         return self._method_of[tree]
@@ -158,13 +150,11 @@ class Policy:
                 )
             method = self.methods[name]
             self._method_of.append(method)
-            # A step property reads two states, and has additional trees, its continuations, for switching
-            # between them. One direct run evaluates the whole property, so those trees never run directly.
+            # One direct run evaluates a whole step property, so its continuations never run directly.
             if instance.kind != CONTINUATION:
                 method.trees.append(tree)
 
     def count_tracked_run(self, tree: int, footprint: Footprint) -> None:
-        """Charge a tracked run to its method. `footprint.path` lists the run's reads."""
         method = self.method_of(tree)
         method.tracked_runs += 1
         method.tracked_cost += _RUN_COST + len(footprint.path) + _VIEW_COST * footprint.run.new_list_views

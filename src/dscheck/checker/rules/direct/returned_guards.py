@@ -1,8 +1,7 @@
 """Actions that return from a failed guard instead of raising `Disabled`.
 
-A direct run executes an action in one state, without recording its reads. Most such runs fail a guard, and
-the exception costs as much as a typical condition. So `return_from_guards` compiles the action again from its
-source, with each statement ``require(x)`` as::
+Most direct runs fail a guard, and the exception costs as much as a typical condition. So the action is
+compiled again from its source, with each statement ``require(x)`` as::
 
     if (condition := x) is False:
         return FailedGuard(...)
@@ -13,9 +12,6 @@ A condition that is no bool still goes to `require`, which rejects mistakes such
 
 The action is rewritten only if its source, compiled as it is, gives the action's code. That shows that the
 file has not been edited since it was loaded.
-
-A `FailedGuard` is the bytecode offset of its guard. From that, shared_guards.py finds the arguments that the
-action has not used yet, and so the other calls that would fail the same guard.
 """
 
 from __future__ import annotations

@@ -2,19 +2,13 @@
 
 In each round of a search, the engine calls:
 
-1. `plan`, to learn which methods run directly (policy.py);
-2. `announce`, if the round has several batches and the search several cores (forks.py);
-3. `run`, with each batch of *queries* (executor.py). A query has a state, the *trees* (methods with their
-   arguments, by number) to run there, and the step properties to check on its steps.
-
-A run that is *declined*, as when the method raises, has no result. The engine then makes a tracked run, which
-reports any error.
+1. `plan`, to learn which methods run directly;
+2. `announce`, if the round has several batches and the search several cores;
+3. `run`, with each batch of queries. A query has a state, the trees to run there, and the step
+   properties to check on its steps.
 
 The results of some queries are kept. After the search, `audit` repeats these, to detect a method that depends
 on something outside the state.
-
-`system` is the compiled model. Its `surroundings`, if present, watch for effects outside the state, such as a
-changed global. `surroundings.cached` has the model's cached functions that might read a variable.
 """
 
 from __future__ import annotations
@@ -42,8 +36,6 @@ _LISTED_SAMPLES: Final = 8
 
 
 class DirectRunner:
-    """Plans and makes the direct runs of one system."""
-
     def __init__(self, system: CompiledModel, mode: Direct, order_audit: DictOrderAudit) -> None:
         self.policy = Policy(system.instances, system.encoding.slots, mode)
         self._system, self._order_audit = system, order_audit
@@ -66,12 +58,7 @@ class DirectRunner:
         )
 
     def plan(self, states: int, missed: list[int]) -> tuple[list[bool], list[int]] | None:
-        """Choose between tracked and direct runs, after `states` states.
-
-        `missed` has the tree of each run that the engine needs. The result says whether each of these is
-        tracked, and which trees run directly from here on. None means that all are tracked, and that the
-        direct trees are the same as before.
-        """
+        """Choose between tracked and direct runs; see `Policy.plan`."""
         return self.policy.plan(states, missed, self._is_possible)
 
     def announce(self, batches: list[DirectBatch], cores: int) -> None:

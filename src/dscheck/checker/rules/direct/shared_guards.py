@@ -5,8 +5,8 @@
         p.is_urgent = urgent
 
 If ``come(p1, False)`` fails the guard in some state, it has not used `urgent` yet. So ``come(p1, True)``
-fails there too. The executor of direct runs knows the bytecode offset at which the action stopped, and the
-bytecode shows which arguments it can have used by then.
+fails there too. The bytecode shows which arguments the action can have used before the offset at which it
+stopped.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The test of a loop, compiled to a function that evaluates it on plain values or gives up.
 
-A loop over a variable may skip the elements that its test rejects, and so need not read them from the state.
-For ``for m in self.sent if m[0] == kind``, the *target* is `m`, and `kind` is an *operand*: a part of the
-test that does not depend on the element.
+For ``for m in self.sent if m[0] == kind``:
 
 >>> target, test = (ast.parse(text, mode="eval").body for text in ("m", "m[0] == kind"))
 >>> condition = Condition(target, test, is_builtin=lambda name: True)
@@ -15,16 +13,11 @@ that is not certain, the function gives up, and the element is kept:
 >>> condition.rejects((), ["vote"]), condition.rejects(("ack", 1), [UNKNOWN])
 (False, False)
 
-A value is *plain* if it is immutable, and can be compared and taken apart without running the model's code.
-
-Symmetry reduction treats states as equal if they differ only by a renaming of interchangeable nodes or
-strings. A filter must respect that: if it keeps an element, then with renamed operands it must keep the
-renamed element. `m[0] == kind` does so, but `m[0] < kind` does not, since a renaming may reverse the order.
-So the function gives up on whatever distinguishes two nodes or two strings other than by equality. For the
-same reason a string literal is an operand, so that it can be renamed too.
-
-The caller builds a `Condition` once for a loop. When the loop starts, it reads the value of each of
-`Condition.operands`, or takes UNKNOWN where it cannot, and makes a `Filter` with these values.
+Symmetry reduction renames interchangeable nodes or strings. So if a filter keeps an element, then with
+renamed operands it must keep the renamed element. `m[0] == kind` does so, but `m[0] < kind` does not, since a
+renaming may reverse the order. The function therefore gives up on whatever distinguishes two nodes or two
+strings other than by equality. For the same reason a string literal is an operand, so that it can be renamed
+too.
 """
 
 from __future__ import annotations
@@ -56,7 +49,7 @@ class Condition:
         `is_builtin` says whether a name such as `len` means the built-in function where the loop is.
         """
         self.operands: list[Operand] = []
-        """The parts of the test that do not depend on the element. Its strings are among them."""
+        """String literals are among them."""
         self._is_builtin = is_builtin
         self._names: dict[str, tuple[int, ...]] = {}
         """For each name in the target: the indices that lead to it in an element."""
@@ -175,10 +168,7 @@ class Condition:
 
 
 def identify(operands: Sequence[Any]) -> Hashable:
-    """Return a key that is equal only for operands that no test can distinguish.
-
-    `key` is stricter than `==`: it distinguishes 1 from True, as `type(x)` would.
-    """
+    """Return a key that is equal only for operands that no test can distinguish, not even `type(x)`."""
     return tuple([None if value is UNKNOWN else key(value) for value in operands])
 
 
@@ -196,8 +186,7 @@ class Filter:
     def keeps_key(self, table_key: Any) -> bool:
         """Return whether a table's item with this key may have an effect, with some value.
 
-        A *table* is a dict variable with fixed keys. In a loop over its items, this avoids reading the values
-        of the items that the key alone rules out.
+        In a loop over a table's items, this avoids reading the values of those that the key alone rules out.
         """
         return not (is_plain(table_key) and self._condition.rejects(_Item((table_key,)), self._operands))
 

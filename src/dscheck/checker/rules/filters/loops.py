@@ -3,21 +3,11 @@
     for m in self.sent:
         if m.term == s.term: ...
 
-A run is reused in all states that agree in what it has read (*observed*). If `s.term` is 2, this loop
-observes only which members with term 2 are present, so the run also applies to states with other members.
+If `s.term` is 2, this loop observes only which members with term 2 are present, so the footprint also applies
+to states with other members.
 
-`Loops.open` finds the loop that is running, a *site*. Its `Condition` is the test, and `s.term` is an
-*operand* of it. With a value for each operand, the condition becomes a `Filter`. The body of a loop can
-change the operands, so they are read again before each element.
-
-Terms:
-
-* A *run* is one execution of a model's method.
-* A *table* is a variable with an entry for each of a fixed set of keys. A `Collection` is a set or the keys
-  of a dict. Its `universe` lists all its possible members, or is None if the set is *open* to any value.
-* A *place* is one table entry or one possible member, and `place.key` is its key or that member. `slots` has
-  the places that are known so far.
-* A *view* observes only a function of a place's value, here whether it passes the filter.
+With a value for each operand, a loop's `Condition` becomes a `Filter`. The body of a loop can change the
+operands, so they are read again before each element.
 """
 
 from __future__ import annotations
@@ -133,7 +123,6 @@ class _FilteredLoop(Loop):
         return self._filter
 
     def members(self, collection: Collection) -> Iterator[Any]:
-        """Yield the members of a collection, without those that the loop's test would reject."""
         if collection.universe is None:
             return self._open_members(collection)
         return self._finite_members(collection, collection.universe)
@@ -161,8 +150,7 @@ class _FilteredLoop(Loop):
     def _open_members(self, collection: Collection) -> Iterator[Any]:
         """Yield the members of any other collection, as of the loop's start, whatever its body changes."""
         run, slots, first = self._run, self._loops.slots, self._update_filter()
-        # `changes` are the run's own additions and removals so far. `slots.select` gives the part of the
-        # collection that passes a filter, so listing that part observes nothing about the rest.
+        # Listing the selection of a filter observes nothing about the rest of the collection.
         changes = run.list_changes(collection)
         if first is None:
             yield from (place.key for place in slots.sort(run.list_members(collection, changes)))

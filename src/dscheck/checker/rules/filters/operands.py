@@ -1,15 +1,13 @@
 """The operands of a loop's test: names, attributes and items that do not depend on the element.
 
-In ``for m in self.sent if m.term == s.term and m.dst in peers``, the operands are `s.term` and `peers`.
-dscheck evaluates such a test itself, to skip the elements that fail it. `compile_operand` turns each operand
-into a function that reads its value from a `Scope`, which consists of the running frame and the state.
+In ``for m in self.sent if m.term == s.term and m.dst in peers``, the operands are `s.term` and `peers`. Each
+is compiled to a function that reads its value from the running frame and the state.
 
 Operands are read before Python would read them, and even if it never does. So a read must not raise, or run
 any code of the model, such as a property. It returns `UNKNOWN` instead. It may read a variable of the model.
 The run records that read, so its result is reused in fewer states, but it stays correct.
 
-The test must not run code of the model either, such as an `__eq__`. So it is evaluated only on *plain*
-values:
+The test must not run code of the model either, such as an `__eq__`. So it is evaluated only on plain values:
 
 >>> class Fuzzy(int):
 ...     def __eq__(self, other): return True
@@ -55,7 +53,6 @@ and frozensets, and computes only with built-in values. For any other value it g
 _FIELD_DESCRIPTORS: Final = (MemberDescriptorType, type(vars(namedtuple("Pair", "first"))["first"]))
 """The descriptors that only fetch a stored field: those of `__slots__` and of a named tuple."""
 MISSING: Final = object()
-"""Stands for an attribute that does not exist."""
 
 
 def is_plain(value: Any, depth: int = _MAX_DEPTH) -> bool:
@@ -144,11 +141,7 @@ _COPY_OF_LOCAL: Final[dict[type, Any]] = {list: tuple, set: frozenset, dict: fro
 
 
 class Scope:
-    """The names of a frame, and the variables of the model that it runs on.
-
-    A *place* is one variable, or one entry of a *table*, which is a dict variable with fixed keys. The
-    model's `layout` finds a place, and `run.read` returns its value in the current state.
-    """
+    """The names of a frame, and the variables of the model that it runs on."""
 
     def __init__(self, frame: FrameType, local_names: Container[str], run: Run, layout: Layout) -> None:
         self._frame, self._local_names, self._run, self._layout = frame, local_names, run, layout

@@ -9,15 +9,11 @@ An element that fails the test has no effect, so the loop can skip it without re
     for m in self.sent: if m.term == 2: ...             m.term == 2
     for m in self.sent: if m.term < 2: continue; ...    not m.term < 2
 
-Python would still assign such an element to the loop's *target*, here `m`. So it can be skipped only if
-nothing reads `m` afterwards, such as a lambda or a statement after the loop. Much of this module checks that.
+Python would still assign such an element to the loop's target, here `m`. So it can be skipped only if nothing
+reads `m` afterwards, such as a lambda or a statement after the loop. Much of this module checks that, and
+returns an empty list of tests, which rejects nothing, if skipping is not safe.
 
-`find_target_span` identifies the running loop, and `find_condition` returns its test. The text is trusted
-only if it compiles to the code that is running.
-
-A `Condition` is the test in a form that can be evaluated on an element. It `can_reject` if it may find some
-element false. An empty list of tests rejects nothing, so the functions below return `[]` if skipping is not
-safe. `is_builtin` says whether a name such as `any` still refers to the built-in function.
+The text is trusted only if it compiles to the code that is running.
 """
 
 from __future__ import annotations
@@ -50,8 +46,6 @@ _Span = tuple[int | None, ...]
 
 
 class _Source:
-    """A source file, parsed and compiled."""
-
     def __init__(self, text: str, flags: int) -> None:
         with warnings.catch_warnings(action="ignore"):  # they were shown when the model was loaded
             tree = ast.parse(text)

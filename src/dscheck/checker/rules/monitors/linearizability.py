@@ -13,11 +13,6 @@ register that starts with 0:
 Completed operations are dropped, so the monitor stays finite even if clients never stop. The engine computes
 the configurations (engine/src/model/monitor/). This class translates events to its numbers, and its states
 to text.
-
-Two kinds of state occur here: a state of the monitor, which is a set of configurations, and a state of the
-specification inside each configuration. The inherited list `values` has a `MonitorState` for each monitor
-state, at the index that is its number in the engine. The `StepTable` numbers the specification's states,
-operations and results, and runs the specification for the engine.
 """
 
 from __future__ import annotations
@@ -37,11 +32,7 @@ from dscheck.checker.rules.monitors.steps import StepTable
 
 
 class Linearizability(Monitor):
-    """Tracks the possible configurations, and drops completed operations.
-
-    With `may_crash`, a client may invoke again while its operation is pending. That *abandons* the earlier
-    operation, which may then take effect at any later time, or never.
-    """
+    """An operation that a client has abandoned may take effect at any later time, or never."""
 
     def __init__(self, steps: StepTable, may_crash: bool) -> None:
         super().__init__(steps, may_crash)
@@ -51,13 +42,11 @@ class Linearizability(Monitor):
         self._wrap_new_states()
 
     def successors(self, before: Sequence[int], event: Event) -> list[int]:
-        """Return the monitor state that the event leads to from each state in `before`, all by number."""
         after = self._engine_monitor.after(self._intern_event(event), list(before))
         self._wrap_new_states()
         return after
 
     def _intern_event(self, event: Event) -> int:
-        """Return the engine's number for an event."""
         identity = event.identity()
         if identity not in self._numbers:
             client = self._client(event)
@@ -76,11 +65,7 @@ class Linearizability(Monitor):
         return self._numbers[identity]
 
     def _wrap_new_states(self) -> None:
-        """Create a MonitorState for each new state of the engine's monitor.
-
-        It has the number, a function that describes the state, and the verdict: True, False, or an error
-        message if a client has invoked twice in a row or has completed without an invocation.
-        """
+        """Create a `MonitorState` for each new state of the engine's monitor."""
         for number in range(len(self.values), len(self._engine_monitor)):
             verdict, event = self._engine_monitor.verdict(number)
             if verdict == "holds":

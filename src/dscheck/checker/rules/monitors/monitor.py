@@ -1,9 +1,7 @@
 """The base class of monitors: deterministic automata that check a consistency level during a search.
 
-A model's actions record *events* with `invoke`, `respond`, `abandon` and `fail`. Each event moves the monitor
-to another `MonitorState`, whose `verdict` says whether the property holds for the events so far. The
-monitor's state is one more variable of the model's state, so two paths with different histories are merged if
-they lead to the same monitor state.
+Each event moves the monitor to another `MonitorState`, whose `verdict` says whether the property holds for
+the events so far. Two paths with different histories are merged if they lead to the same monitor state.
 
 A monitor numbers its states as they appear, and the engine stores its transitions as a table of these
 numbers. For a register that starts as nil, a monitor of linearizability goes through states like these:
@@ -29,10 +27,7 @@ from dscheck.checker.rules.slot import Update
 
 
 class MonitorState(Ranked):
-    """A state of a monitor. States are interned, so they are compared by identity.
-
-    As for any `Ranked` object, `_rank` is the number by which it is sorted.
-    """
+    """A state of a monitor. States are interned, so they are compared by identity."""
 
     def __init__(self, number: int, describe: Callable[[], str], verdict: bool | str) -> None:
         self._rank, self._describe = number, describe
@@ -52,12 +47,10 @@ class Monitor(ABC):
     """An automaton that keeps as much of the events as its property needs. It numbers its own states."""
 
     def __init__(self, steps: StepTable, may_crash: bool) -> None:
-        """Create a monitor. The subclass adds the initial state to `values`.
+        """The subclass adds the initial state to `values`.
 
-        Args:
-            steps: the sequential specification of the object, with its transitions cached.
-            may_crash: whether a client may invoke an operation while its previous one is pending. The
-                previous one is then abandoned: its outcome stays unknown. Otherwise that is an error.
+        With `may_crash`, a client may invoke an operation while its previous one is pending. The previous one
+        is then abandoned: its outcome stays unknown. Otherwise that is an error.
         """
         self._steps, self._may_crash = steps, may_crash
         self._clients: dict[int, Node] = {}
@@ -69,12 +62,10 @@ class Monitor(ABC):
         return self.values[0]
 
     def number(self, value: Any) -> int:
-        """Return the number of one of its states."""
         assert isinstance(value, MonitorState)
         return value.number
 
     def after(self, before: MonitorState, event: Event) -> MonitorState:
-        """Return the successor of a state for an event."""
         return self.values[self.successors([before.number], event)[0]]
 
     @abstractmethod

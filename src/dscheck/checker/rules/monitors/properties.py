@@ -3,13 +3,9 @@
     @linearizable(Register())
     def atomic(self, name: Literal["x", "y"]) -> None: ...
 
-This gives two `MonitoredProperty` objects. The first covers the events with ``on="x"``, as in
-``invoke(c, "read", on="x")``. Each has its own *place*, a cell of the model's state that holds the state of
-its monitor. A step calls `record` for each of its events, and the search calls `evaluate` like an invariant.
-
-Both get a `Run`, one execution of a method of the model. The search caches the run's outcome by the values
-that it *observes* (reads), and reuses it in all states with those values. A monitor has very many states, so
-a run that observed the monitor's state would seldom be reused. So neither method observes it.
+This gives two `MonitoredProperty` objects. The first covers the events with ``on="x"``, as in ``invoke(c,
+"read", on="x")``. Each has its own place, which holds the state of its monitor. A step calls `record` for
+each of its events, and the search calls `evaluate` like an invariant.
 """
 
 from __future__ import annotations
@@ -49,22 +45,17 @@ class MonitoredProperty:
         self.monitor = _MONITORS[declared.kind](StepTable(specification_of(declared, model)), may_crash)
         self._on = args[0] if args else None
         self.place = Place(model, declared.name, self._on)
-        """Holds the monitor's state."""
 
     def covers(self, event: Event) -> bool:
-        """Return whether the event is on this property's object."""
         return key(event.on) == key(self._on)
 
     def record(self, run: Run, event: Event) -> None:
         """Advance the monitor by an event, without observing its state."""
         self.monitor.check(event)  # raises if the specification lacks the event's function
-        # `operate` hands the engine a function from the old state to the new one. Events with the same
-        # `identity` have the same function.
         run.operate(self.place, event.identity(), EventUpdate(self.monitor, event))
 
     def evaluate(self, run: Run) -> bool:
         """Return whether the property holds so far; only the monitor's verdict is observed."""
-        # `view` observes only the result of the function, which the name "kept" identifies.
         verdict = run.view(self.place, "kept", attrgetter("verdict"))
         # A text is an error message: the events are malformed, as with a response without an invocation.
         if isinstance(verdict, str):

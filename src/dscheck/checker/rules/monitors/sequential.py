@@ -13,19 +13,12 @@ many states. Only an immediately repeated read with the same result is dropped.
 The property is checked in every state, on the operations so far: a read cannot return a value whose write is
 invoked later.
 
-The *specification* defines the sequential behaviour of the object, such as a register. A `StepTable` numbers
-its operations, results and states, and computes its transitions. An operation is *pure* if it never changes
-the specification's state, as a read.
-
-The monitor has states of its own, numbered by their index in `values`. The `verdict` of such a state is True
-or False, or an error message if the events are malformed or too many. An event changes a client's history:
+An event changes a client's history:
 
     Invoked      appends a pending operation
     Abandoned    makes the pending operation indeterminate, as after a timeout
     Failed       removes the pending operation, which had no effect
     otherwise    completes the pending operation with its result
-
-With `may_crash`, a client may invoke an operation while another is pending, which abandons that other one.
 """
 
 from __future__ import annotations
@@ -74,16 +67,12 @@ Histories = tuple[tuple[int, ClientHistory], ...]
 
 
 class HistoryState(MonitorState):
-    """A monitor state with the histories of the clients."""
-
     def __init__(self, number: int, histories: Histories, text: str, verdict: bool | str) -> None:
         super().__init__(number, partial(str, text), verdict)
         self.histories = histories
 
 
 class SequentialConsistency(Monitor):
-    """Keeps each client's history, and searches for a legal interleaving."""
-
     def __init__(self, steps: StepTable, may_crash: bool) -> None:
         super().__init__(steps, may_crash)
         self._numbers: dict[Histories | str, int] = {}
@@ -91,7 +80,6 @@ class SequentialConsistency(Monitor):
         self._intern_histories({})
 
     def successors(self, before: Sequence[int], event: Event) -> list[int]:
-        """Return the number of the next monitor state for each of the states `before`."""
         return [self._successor(self.values[value], event) for value in before]
 
     def _successor(self, before: MonitorState, event: Event) -> int:
@@ -202,11 +190,7 @@ class SequentialConsistency(Monitor):
         return False
 
     def _states_after(self, state: int, operation: ClientOperation) -> Iterable[int]:
-        """Return the states after an operation; one without a result may also be skipped.
-
-        `next_states` is empty if the result is impossible. `effects` has a pair for each way in which the
-        operation can run, whose second part is the next state.
-        """
+        """Return the states after an operation; one without a result may also be skipped."""
         if operation.result is not None:
             return self._steps.next_states(state, operation.operation, operation.result)
         return [state, *(after for _, after in self._steps.effects(state, operation.operation))]

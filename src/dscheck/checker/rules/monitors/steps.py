@@ -1,11 +1,7 @@
-"""The memoised steps of a sequential specification, also for operations whose result is still unknown.
+"""The memoised transitions of a sequential specification, also for operations whose result is still unknown.
 
-A specification's `step` gets a state and a call with its result. It returns the next state, `OneOf` several
-states, or `REFUSED` if that result is impossible. The result `UNKNOWN` stands for any result.
-
-A *monitor* is the part of a model's state that checks the history of the clients' operations while it grows,
-as for linearizability. An operation may take effect before it completes, when its result is still unknown. So
-the monitor needs a *prophecy*: a condition that the result must meet later. For a register that holds 1:
+An operation may take effect before it completes. So a monitor needs a *prophecy*: a condition that the result
+must meet later. For a register that holds 1:
 
     operation    prophecy                        next state
     read()       Exactly(1)                      1
@@ -89,7 +85,7 @@ class _ProbeCall(Call):
 
 
 class StepTable:
-    """The steps of one specification. States, operations, results and prophecies are interned as ints."""
+    """The transitions of one specification. States, operations, results and prophecies are interned."""
 
     def __init__(self, spec: Specification) -> None:
         self._spec = spec
@@ -113,12 +109,10 @@ class StepTable:
         return self._states.number(self._check_state(self._call("initial")))
 
     def operation(self, function: str, argument: Hashable, process: str | None = None) -> int:
-        """Intern an operation."""
         client = process if self._spec.knows_processes else None
         return self._operations.number(Invocation(function, argument, client))
 
     def result(self, value: Hashable) -> int:
-        """Intern a result."""
         return self._results.number(value)
 
     def is_pure(self, operation: int) -> bool:
@@ -204,7 +198,6 @@ class StepTable:
         return self._allowed_states(self._call("step", state, call))
 
     def _allowed_states(self, outcome: Hashable | OneOf) -> tuple[Hashable, ...]:
-        """Return the states that a step's return value allows."""
         if outcome is REFUSED:
             return ()
         return tuple(map(self._check_state, outcome.states if isinstance(outcome, OneOf) else (outcome,)))

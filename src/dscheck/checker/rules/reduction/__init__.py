@@ -1,6 +1,8 @@
 """Tables with which the engine merges equivalent states: by symmetry, or by a @view.
 
-transposition.py   swaps two nodes in a value, a variable or the arguments of a step
-permutations.py    gives the engine the results of these swaps, as tables of numbers
-quotient.py        finds the states that have the same @view
+    transposition.py   swaps two atoms in a value, a place or the arguments of a step
+    permutations.py    gives the engine the results of these swaps, as tables of numbers
+    quotient.py        finds the states that have the same @view
+
+An *atom* is what a symmetry permutes: a node, or a string of a domain.
 """

@@ -1,22 +1,15 @@
 """Permutation tables for the engine's symmetry reduction.
 
-The engine knows only numbers, so it needs tables to permute a state. An *atom* is a node or a string of a
-domain, and a *class* is a list of atoms that are presumed interchangeable. For the class s1, s2, s3, there
-are tables for the transpositions (s1 s2) and (s2 s3), from which the engine composes all other permutations.
-Those of (s1 s2) have these images:
+The engine knows only numbers, so it needs tables to permute a state. For a class of atoms s1, s2, s3 that are
+presumed interchangeable, there are tables for the transpositions (s1 s2) and (s2 s3), from which the engine
+composes all other permutations. Those of (s1 s2) have these images:
 
-    a *cell*: a slot of the state, with a value     s1.voted_for = s2    ->   s2.voted_for = s1
-    a *tree*: a step or predicate, with arguments   timeout(s1)          ->   timeout(s2)
-    a *group*: the slots of a set                   s1.votes             ->   s2.votes
+    a *cell*: a state slot with a value code   s1.voted_for = s2   ->   s2.voted_for = s1
+    a tree                                     timeout(s1)         ->   timeout(s2)
+    a group                                    s1.votes            ->   s2.votes
 
-The search keeps finding new values, trees and sets, and an image may be new itself. So `System` calls
-`PermutationTables.update` each time that it has run methods of the model.
-
-A *slot* is one variable of the encoded state, and its *place* says which, such as `s1.voted_for`. Each slot
-numbers its values as they are found, so a cell is a pair of two numbers. A set has one slot for each possible
-member, and a `Collection` names the set. A tree is named after the decision tree that the engine keeps for
-it, and its number is an index into `system.instances`. An instance has a `delivery` if it is a step that
-receives, loses or duplicates a message.
+The search keeps finding new values, trees and groups, and an image may be new itself. So the tables must be
+updated whenever methods of the model have run.
 
 `NotPermutable` is raised if the model turns out not to be symmetric in these atoms.
 """
@@ -49,8 +42,6 @@ _Images = list[tuple[list[tuple[int, int]], list[int], list[int]]]
 
 
 class PermutationTables:
-    """The tables for some classes of atoms that are presumed symmetric."""
-
     def __init__(
         self, system: CompiledModel, classes: Sequence[Sequence[Atom]], max_compared: int | None
     ) -> None:

@@ -7,11 +7,7 @@ With the view ``self.written - self.replicated``:
     1              1, 0                  1
     2              1, 1                  0       is *merged* into its *representative*, state 0
 
-A state is a list of numbers, one for each *slot*. A slot holds the number of the value of one *place*: a
-variable, a message or the like. `slot.values` decodes that number, and 0 is the default. New slots appear
-during a search. A *tree* is the engine's number for a method with its arguments, whose results it caches.
-
-A model may have a view of its variables, a view of its messages, or both. Each replaces some slots:
+A model may have a view of its variables, a view of its messages, or both. Each replaces some state slots:
 
     slots of                    replaced by
     variables                   the view of variables, if there is one
@@ -66,7 +62,6 @@ class Quotient:
         of_variables = [declared for declared in model.declared(VIEW) if "messages" not in declared.options]
         self._parts = [(declared, args) for declared in of_variables for args in model.instances_of(declared)]
         """Each view of variables, with each combination of its arguments."""
-        # Whether the model has a view of variables, and whether it has one of messages.
         self._covers_variables = bool(of_variables)
         self._covers_messages = len(of_variables) < len(model.declared(VIEW))
         monitors = (monitored.place for monitored in system.encoding.monitored)
@@ -97,7 +92,6 @@ class Quotient:
             if not self._covers_messages:
                 return self._merge(first, keys)
             system.python_calls += len(keys)
-            # `surroundings`, if that check is on, detects a view that changes objects outside the state.
             with system.profiler.tallies[self.name]:
                 if system.surroundings is None:
                     return self._merge(first, self._complete_keys(keys))
@@ -141,7 +135,6 @@ class Quotient:
     @property
     def _is_constant(self) -> bool:
         """Whether no view of variables has read anything so far."""
-        # `needs_observation` stays true until a run of the method has read a part of the state.
         return all(self._system.direct.policy.method_of(tree).needs_observation for tree in self._trees)
 
     @property
@@ -179,8 +172,6 @@ class Quotient:
         """Return a context in which the model's methods read `state`, and may not change it."""
         system = self._system
         run = ReadOnlyRun(system.encoding, observe_state(state), self.name)
-        # `cached` lists the model's functions with `@cache`, so that the run can reject one that reads the
-        # state.
         run.cached = system.surroundings.cached if system.surroundings else None
         return running(run)
 

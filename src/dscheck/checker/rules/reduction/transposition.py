@@ -1,7 +1,6 @@
 """Swaps two atoms in values, places and arguments, for symmetry reduction.
 
-An *atom* is a node, or a member of a domain of strings. A *place* is a variable, table entry, set member or
-message. The `Transposition` of s1 and s2 gives these images:
+The `Transposition` of s1 and s2 gives these images:
 
     map_value         Vote(term=1) s1->s3     Vote(term=1) s2->s3
     map_place         s1.next[s2]             s2.next[s1]
@@ -9,11 +8,6 @@ message. The `Transposition` of s1 and s2 gives these images:
 
 This module only computes images, and raises `NotPermutable` if one does not exist. It does not assume that
 the model is symmetric: the engine checks that.
-
-A place is identified by its `owner` (a node or the model), its `name`, and a `key`: `s1.next[s2]` has s1,
-"next" and s2. The place of a possible member of a set or dict also has that `Collection` in `within`. The
-model's `layout` holds the one object for each place and collection, and finds it by these parts. The function
-`key(value)` is unrelated to the field: it gives a hashable identity that distinguishes even 1 from True.
 """
 
 from __future__ import annotations
@@ -48,9 +42,8 @@ Atom = Node | str
 def map_to_abstract(atoms: Iterable[Atom], model: Model, abstract: Model) -> list[Atom]:
     """Map atoms of a model to the corresponding atoms of its abstract model, heuristically.
 
-    The abstract model is the one that `model` refines. Nodes match by name. Failing that, the second of three
-    `Server` nodes matches the second node of the first abstract node class that also has three. An atom
-    without a match stays as it is.
+    Nodes match by name. Failing that, the second of three `Server` nodes matches the second node of the first
+    abstract node class that also has three. An atom without a match stays as it is.
     """
     by_name = {node.name: node for node in abstract.layout.nodes}
     abstract_classes = [
@@ -81,14 +74,12 @@ class Transposition:
 
     def __init__(self, encoding: Encoding, first: Atom, second: Atom) -> None:
         self._encoding, self._layout = encoding, encoding.layout
-        # A *monitor* is an extra place, whose value tracks a property such as @linearizable.
         self._monitors = {monitored_property.place for monitored_property in encoding.monitored}
         self._images: dict[object, Any] = {first: second, second: first}
         if isinstance(first, Node) and isinstance(second, Node):
             self._images |= {first.name: second.name, second.name: first.name}
 
     def map_value(self, value: Any) -> Any:
-        """Return `value` with the two atoms swapped everywhere in it."""
         cls: Any = type(value)
         if not self._contains_atom(value):
             return value
@@ -115,7 +106,6 @@ class Transposition:
         raise NotPermutable(f"the content of {with_article(cls.__name__)} cannot be permuted")
 
     def _contains_atom(self, value: Any) -> bool:
-        """Return whether `value` contains one of the two atoms."""
         cls: Any = type(value)
         if cls is str or isinstance(value, Ranked):
             return value in self._images

@@ -1,11 +1,10 @@
 """Footprints: the record of one run of a method, which becomes a path in the engine's decision tree.
 
-    require(s.term < 2)             reads s1.term (say, observation 4), and finds its value number 0
+    require(s.term < 2)             reads s1.term (say, observation 4), and finds its value code 0
     s.term = choose((5, 6, 7))      takes the option with index 1, of 3
 
-This run has the path ``[(4, 0), (-3, 1)]``. Its *leaf*, the number that ends the path, stands for the write
-s1.term := 6. The engine applies that in every state in which observation 4 gives 0. The index of a chosen
-option is a *pick*, so the next run has the picks ``[2]``.
+This run has the path ``[(4, 0), (-3, 1)]``. Its leaf stands for the write s1.term := 6, which the engine
+applies in every state in which observation 4 gives 0. The next run has the picks ``[2]``.
 """
 
 from __future__ import annotations
@@ -17,28 +16,29 @@ if TYPE_CHECKING:
     from dscheck.checker.rules.runs.slot_run import Effects
     from dscheck.checker.rules.runs.tracked_run import TrackedRun
 
+# The negative values of `Footprint.leaf`.
 DISABLED = -1
-"""The leaf of a run whose guard failed."""
 FIRST_ERROR = -2
-"""A run that raised exception number k has the leaf `FIRST_ERROR - k`."""
 
 NO_EFFECTS: Effects = ([], [])
 
 
 class Footprint(NamedTuple):
-    """A run's observations and choices, and its outcome."""
-
     path: Path
     """(observation, result) for each read, and (-number of options, pick) for each choice."""
     leaf: int
-    """`DISABLED`, an error's number, a predicate's result, or the engine's number for the effects."""
+    """The outcome, which is negative exactly if the guard failed or the run raised:
+
+        a step or mapping   the engine's number for its effects
+        a predicate         its result
+        a step property     its result, or FIRST_TREE + the tree that continues in the other state
+        a failed guard      DISABLED
+        an exception        FIRST_ERROR - its index in `CompiledModel.errors`
+    """
     effects: Effects
-    """Its writes and updates of the engine's state."""
     run: TrackedRun
     result: Any
-    """The method's return value."""
     error: BaseException | None
-    """The exception that it raised, if any."""
     has_met_order: bool = False
     """Whether it has got a dict whose order the state may have lost."""
 

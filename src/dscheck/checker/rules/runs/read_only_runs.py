@@ -1,20 +1,13 @@
 """Runs that cannot change the state that they read: for properties and refinement mappings.
 
-Both record their reads, so that the engine can reuse the result in other states. A mapping uses two models:
+A mapping uses two models:
 
     @refines(lambda self: Total())
     def total(self, spec: Total) -> None:
         spec.count = self.left + self.right
 
-It reads the *concrete* model, `self`, and assigns the *abstract* one, `spec`. A `RefinementRun` passes each
+It reads the concrete model, `self`, and assigns the abstract one, `spec`. A `RefinementRun` passes each
 access to the run of the model that owns the variable.
-
-A *run* is one execution of a model's method, through which all its accesses to the state go. A *tracked* run
-records its *footprint*, what it has read, and its *effects*, what it has written. It reads the state through
-the function `observe`, and an `Encoding` translates between the model's values and the engine's integers.
-
-A `Place` holds one value of the state. A `Collection` is a set or dict, with a place for each possible
-member; such a place has the collection as its `within`.
 """
 
 from __future__ import annotations
@@ -67,7 +60,6 @@ class RefinementRun(Run):
 
     @property
     def observer(self) -> TrackedRun:
-        """The run that records the reads."""
         return self.concrete
 
     def effects(self) -> Effects:
@@ -127,14 +119,10 @@ class RefinementRun(Run):
         self._side(place).write(place, value)
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
-        """Read only a function of a value, such as the length of a list."""
         return self._readable_side(place).view(place, name, function)
 
     def operate(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> None:
-        """Change a value by a function, without reading it, as `append` does.
-
-        An abstract variable that the mapping has not assigned starts from its declared initial value.
-        """
+        """An abstract variable that the mapping has not assigned starts from its declared initial value."""
         self._side(place).operate(place, name, function)
 
     def contains(self, collection: Collection, element: Hashable) -> bool:
@@ -150,7 +138,6 @@ class RefinementRun(Run):
         return self._side(collection).members(collection)
 
     def open_loop(self, frame: FrameType, owner: Model | Node | None) -> Loop | None:
-        """Return a helper that lets a loop skip the members that its condition rejects, and so read less."""
         return self.concrete.open_loop(frame, owner)
 
     def choose(self, options: Sequence[Any]) -> Any:

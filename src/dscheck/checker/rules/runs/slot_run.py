@@ -1,31 +1,14 @@
 """Translates the reads and writes of one run of a method into those of the engine's state.
 
-The model accesses *places*: variables, table entries, set members and messages. The engine has a *slot* for
-each, which holds an index for its value. A read becomes an *observation*, which is appended to `path`, and a
-write becomes one of the `effects`. The engine reuses the run in all states that give the same observations,
-so only what the run does not know yet is observed:
+A read becomes an observation, which is appended to `path`, and a write becomes one of the `effects`. Only
+what the run does not know yet is observed:
 
     s.term           observes the slot of s1.term
     s.term           observes nothing, since the run knows the value
     s.role = LEADER  is an effect
     s.role           observes nothing, since the run has written it
-    s.log.append(1)  is an effect without an observation, a *blind update*
-    len(s.log)       observes only a *view*, a function of the old value: its length after appending 1
-
-The observations and effects together are the run's *footprint*. The subclass `TrackedRun` adds messages and
-nondeterministic choices.
-
-Terms:
-
-* `slot.values` lists the values that a place has had. The result of observing a slot is an index into it,
-  and `slot.number_of(value)` returns that index. The attribute `number` of a slot or an observation is its
-  id in the engine.
-* A *collection* is a set or dict. It has a place for each possible member, whose value is truthy while that
-  member is present. The `key` of the place is the member. The slots of a collection form a *group*, whose
-  size and next member can be observed.
-* The *name* of a view or an update identifies its function, so that the engine can share one table of results
-  between runs.
-* The *canonical order* is an order of values that is the same in every process.
+    s.log.append(1)  is a blind update, without an observation
+    len(s.log)       observes only a view of the old value: its length after appending 1
 """
 
 from __future__ import annotations
@@ -46,7 +29,7 @@ if TYPE_CHECKING:
 
 
 Effects = tuple[list[tuple[int, int]], list[int]]
-"""The effects of a run: (slot, index of the new value) pairs, and the ids of its blind updates, in order."""
+"""(slot, code of the new value) pairs, and the ids of the blind updates, in order."""
 NamedUpdate = tuple[Hashable, Function]
 """A blind update: its name, and the function from the value before to the value after."""
 
@@ -54,21 +37,15 @@ NamedUpdate = tuple[Hashable, Function]
 class SlotRun(Run):
     """Access to the variables and collections of one encoded state. Reads see the run's own writes.
 
-    An update such as `count += 1` is blind: it needs no observation of the old value. It stays pending until
-    the run reads that place; then it is applied to the observed value, and becomes a write.
-
-    `layout` finds the place of a collection's member, and `slots` the slot of a place. `observe` returns the
-    result of an observation in the state.
+    A blind update stays pending until the run reads that place; then it is applied to the observed value, and
+    becomes a write.
     """
 
     layout: Layout
 
     def __init__(self, layout: Layout, slots: Slots, observe: Observe) -> None:
         self.path: list[tuple[int, int]] = []
-        """The reads so far, each as (number of the observation, result).
-
-        `TrackedRun` also appends its choices: (-3, 1) means that it took option 1 of 3.
-        """
+        """The `Footprint.path` so far."""
         self.new_list_views = 0
         """The number of views of lists that this run has created, for the estimate of its cost.
 
@@ -108,7 +85,6 @@ class SlotRun(Run):
         if updates := self._pending.get(place):
             name, function = (name, *(update_name for update_name, _ in updates)), _compose(updates, function)
         slot = self._slots[place]
-        # `Items` is the type of the value of a list variable.
         if type(slot.values[0]) is Items and not slot.has_view(name):
             self.new_list_views += 1
         view = slot.view(name, function)
@@ -199,11 +175,9 @@ class SlotRun(Run):
                 if observed_index != new_index:
                     writes.append((slot.number, new_index))
         updates = [(slot.place, *update) for slot in slots for update in self._pending.get(slot.place, ())]
-        # `operator` returns the engine's number for a blind update.
         return writes, [self._slots.operator(*update) for update in updates]
 
     def touched(self) -> list[Place]:
-        """Return every place that the run has written or updated."""
         return [*self._written, *self._pending]
 
     def has_changed(self, owner: Node, name: str) -> bool:
@@ -212,9 +186,8 @@ class SlotRun(Run):
     def preload(self, results: Iterable[tuple[int, int]]) -> None:
         """Supply (number of an observation, result) pairs, which do not become part of `path`.
 
-        This is for a property that reads the states before and after a step. A footprint covers only one
-        state, so the method is run again from its start whenever it needs the other state. The pairs are what
-        the earlier runs have observed, and this run must get past those reads without recording them again.
+        A step property is run again from its start whenever it needs the other state. The pairs are what its
+        earlier runs have observed, and this run must get past those reads without recording them again.
         """
         self._results.update(results)
 
@@ -239,8 +212,6 @@ class SlotRun(Run):
         Testing only the members known so far would be wrong: the run would then also match a later state that
         has a new member.
         """
-        # `group.next(after)` finds the first member from position `after` on. Its result is that position
-        # plus 1, or 0 if there is none. With members at the positions 1 and 3, the results are 2, 4 and 0.
         group, places, after = self._slots.group(collection), list[Place](), 0
         while after := self._observe(group.next(after)):
             places.append(group.places[after - 1])
@@ -279,6 +250,5 @@ def _fold(value: Any, updates: Sequence[NamedUpdate]) -> Any:
 
 
 def _compose(updates: Sequence[NamedUpdate], function: Function) -> Function:
-    """Return the composition of the updates and `function`."""
     updates = tuple(updates)
     return lambda value: function(_fold(value, updates))

@@ -4,23 +4,19 @@
     def grows(self) -> bool:
         return self.term >= before(lambda: self.term)
 
-A *run* executes the method once, and records what it reads. A *decision tree* holds such runs, so that the
-engine can evaluate the method without Python. A tree reads only one state. So the engine evaluates trees
-alternately on the state before a step and the state after it. For a step from term 1 to term 2:
+A decision tree reads only one state. So the engine evaluates trees alternately on the state before a step and
+the state after it. For a step from term 1 to term 2:
 
     tree   reads the state   knows                        the run
     A      before            nothing                      needs the later term, and ends with "go to B"
     B      after             nothing                      reads 2, needs the earlier term: "go to C"
     C      before            the later term is 2          reads 1, and returns True
 
-Each of these is a `HalfRun` of the whole method. It has access to one state, and to the earlier reads
-(*observations*) of both. When it needs a new observation of the other state, it raises `OtherStateNeeded`,
-and its *leaf*, the number that ends its path in the tree, names the tree that continues there.
+Each of these is a `HalfRun` of the whole method. It has access to one state, and to the earlier observations
+of both. When it needs a new observation of the other state, it raises `OtherStateNeeded`, and its leaf names
+the tree that continues there.
 
 A plain `StepRun` has both states. It is used outside the engine, as to explain a counterexample.
-
-An `Observation` is a question about a state, such as the value of a variable, and its result is a number. An
-`Observe` function answers these for one state. The base class `ReadOnlyRun` is a run that may not write.
 """
 
 from __future__ import annotations
@@ -109,8 +105,7 @@ class StepRun(ReadOnlyRun):
         The result may be a variable such as a set, which reads the state whenever it is used. The copy holds
         the earlier values instead.
         """
-        # Both runs execute one method, so they share two inherited fields. `cached` lists the memoised
-        # functions, which must not read variables. `has_copies` records that the method has copied a node.
+        # Both runs execute one method, so they share `cached` and `has_copies`.
         if self.cached:
             self.earlier.cached = self.cached
         count = self.earlier.observation_count

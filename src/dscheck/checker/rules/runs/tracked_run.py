@@ -1,8 +1,7 @@
 """A tracked run: executes a method on one state, and records what it reads and writes.
 
-A run reads the state only through numbered *observations*, such as "the value of s1.term". So the list of its
-observations and choices, its *footprint*, determines its outcome in every state that gives the same results.
-The engine stores the footprint, and does not call Python for those states. `CompiledModel` uses it like this:
+A run reads the state only through observations. So the list of its observations and choices determines its
+outcome in every state that gives the same results:
 
     run = TrackedRun(encoding, observe_state(state), picks=[1])
     with running(run):
@@ -11,11 +10,6 @@ The engine stores the footprint, and does not call Python for those states. `Com
     run.effects()              the writes
 
 `SlotRun` handles the variables. This subclass adds choices, messages and client operations.
-
-A *place* is a variable or another cell of the model's state, such as "this message is in flight". The engine
-stores a state as a list of integers: each place has a *slot* in the list, which holds the number of the
-place's value. The `Encoding` has these slots, the network and the monitors of one model. `observe` is the
-function that gives the result of an observation in the state at hand.
 """
 
 from __future__ import annotations
@@ -41,7 +35,6 @@ if TYPE_CHECKING:
 
 
 def observe_state(state: State) -> Observe:
-    """Return the function that evaluates observations on `state`."""
     return lambda observation: observation.evaluate(state)
 
 
@@ -50,8 +43,6 @@ class Diverged(ControlFlow):
 
 
 class TrackedRun(SlotRun):
-    """One run on one state, with its choices, messages and operations of clients."""
-
     def __init__(self, encoding: Encoding, observe: Observe, picks: Sequence[int] = ()) -> None:
         super().__init__(encoding.layout, encoding.slots, observe)
         self.picks: list[int] = []
@@ -62,7 +53,6 @@ class TrackedRun(SlotRun):
         self.delivered: Message | None = None
         """The message that this run delivers, duplicates or loses."""
         self.recorded: list[Event] = []
-        """The invocations and completions of client operations."""
         self._model, self._network = encoding.model, encoding.network
         self._monitored, self._loops = encoding.monitored, encoding.loops
         self._prescribed_picks, self.key_orders = picks, encoding.key_orders
@@ -82,9 +72,8 @@ class TrackedRun(SlotRun):
     def open_loop(self, frame: FrameType, owner: Model | Node | None) -> Loop | None:
         """Return a filter for the loop that the model's code is starting in `frame`, if there is one.
 
-        In `[m for m in self.sent if m.term == 2]`, members with another term cannot affect the result. The
-        filter skips them, so that the footprint does not depend on their presence. There is no filter if the
-        encoding has them turned off, or if the collection's `owner` belongs to another model.
+        There is none if the encoding has filters turned off, or if the collection's `owner` belongs to
+        another model.
         """
         if self._loops is None or (owner is not None and owner.layout is not self.layout):
             return None
@@ -95,13 +84,11 @@ class TrackedRun(SlotRun):
     def choose(self, options: Sequence[Any]) -> Any:
         """Return the option that `picks` prescribes, or the first one beyond the end of `picks`."""
         if not options:
-            raise Disabled  # the step is not enabled, as after a failed `require`
+            raise Disabled
         position = len(self.picks)
         picked = self._prescribed_picks[position] if position < len(self._prescribed_picks) else 0
         if picked >= len(options):
             raise Diverged(f"it has only {len(options)} options where it had more than {picked} before")
-        # An entry of the path is (observation, result). A choice has minus its number of options instead of
-        # an observation, whose numbers are never negative.
         self.path.append((-len(options), picked))
         self.picks.append(picked)
         self.chosen.append(self.snapshot(options[picked]))
@@ -144,7 +131,7 @@ class TrackedRun(SlotRun):
 def encode_initial_states(encoding: Encoding) -> list[list[int]]:
     """Return the distinct initial states, with the messages that set-up has sent."""
     slots, states = encoding.slots, []
-    # A cache, since most values occur in many states: (slot, value number) by the place and the value's id.
+    # A cache, since most values occur in many states: (slot, value code) by the place and the value's id.
     writes: dict[tuple[Place, int], tuple[int, int]] = {}
     for start in encoding.layout.starts:
         # `default` encodes the declared values, and `start.values` has set-up's changes to it.
