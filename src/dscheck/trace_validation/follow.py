@@ -2,16 +2,10 @@
 
     follow("two_phase_commit", [{"node": "rm1", "action": "prepare"}, {"node": "tm1", "action": "commit"}])
 
-This log does not fit, because the coordinator commits before it has the votes. Here the records use the
-model's names. For other logs, a *mapping*, which is a function of the user, turns each record into
-*readings*: the steps that it may stand for.
+This log does not fit, because the coordinator commits before it has the votes. Its records use the model's
+names, so they need no mapping.
 
-This module checks the options, opens the logs and builds a `Request`. The search is in `following/follower`,
-or for logs with several runs in `following/runs`.
-
-An *event* is a record that stands for a step of the model, and a *hidden* step is one that the log does not
-show. A *handler* is a step that receives a message. A *source* is one log as the search reads it: a file or a
-list of records, paired with the name that messages use for it.
+This module checks the options, opens the logs and builds a `Request`.
 """
 
 from __future__ import annotations
@@ -147,7 +141,6 @@ def follow(
 
         result = find_story(model, story, depth=depth, time=time, memory=memory, progress=progress)
         return _add_former_names(result, type(model), reference, None)
-    # `from_arguments` fills the fields of a dataclass from the entries that have their names.
     options = from_arguments(FollowOptions, locals())
     _check_options(options)
     read_options = _check_read_options(format, encoding, ignore_lines, truncated)
@@ -156,12 +149,11 @@ def follow(
         size_limits(max_line, max_size),
         _open_sources(logs) as sources,
         enforce_limits(time, memory) as budget,
-        explain_deep_records(sources, read_options),  # explains a RecursionError from deep nesting
-        memoize_derived_sets(model),  # caches the results of the model's `@property` methods
+        explain_deep_records(sources, read_options),
+        memoize_derived_sets(model),
     ):
-        # The decorator `@mapping` can declare defaults for `hidden` and `complete_sends`, and the path of the
-        # `records` within a JSON file. The arguments of `follow` take precedence. A trace that dscheck saved
-        # shows every step, so these defaults do not apply to it.
+        # The arguments of `follow` take precedence over the defaults that `@mapping` declares. A trace that
+        # dscheck saved shows every step, so these defaults do not apply to it.
         is_saved = any(Log(name, source, read_options).is_saved_trace() for name, source in sources)
         declared = MappingOptions() if is_saved else get_options(function) or MappingOptions()
         if hidden is None and declared.hidden:
@@ -176,7 +168,6 @@ def follow(
             has_selected_properties=properties is not None,
             hidden=_expand_hidden(model, hidden),
             complete_sends=declared.complete_sends if complete_sends is None else complete_sends,
-            # In a request, "" means no sorting, and None means to look for a field with times.
             order_by="" if order_by == "none" else order_by,
             each=each or "",
             keep_run=keep_run,
@@ -214,7 +205,6 @@ def _select_mapping(
     # The only string that `_check_options` allows is "none".
     function = None if isinstance(mapping, str) else mapping or find_mapping(type(model))
     methods = [*model.declared("action"), *model.declared("receive")]
-    # `[1:]` leaves out `self`.
     parameters = {method.name: list(signature(method.function).parameters)[1:] for method in methods}
     options = options._replace(step_parameters=parameters)
     if function is None:
@@ -307,11 +297,7 @@ def _check_read_options(
 
 
 def _select_properties(model: Model, names: Collection[str] | None) -> list[str]:
-    """Return the names of the properties to check: the given ones, or all that are checked by default.
-
-    A property's kind is the name of its decorator. `always`, `every_step` and `linearizable` are checked by
-    default. `lemma` and `sequentially_consistent` are checked only if they are named.
-    """
+    """Return the names of the properties to check: the given ones, or all that are checked by default."""
     kinds = {member.name: member.kind for member in declared_in(type(model))}
     if names is None:
         return [name for name, kind in kinds.items() if kind in CHECKED_KINDS]

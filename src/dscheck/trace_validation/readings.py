@@ -1,7 +1,6 @@
 """The types with which a mapping describes the records of a log for `follow`.
 
-`follow` checks that a log of an implementation matches some run of a model. A *mapping* is a function that
-the user writes to translate each record. For the line `s1 got a vote from s2 in term 3`, it might return:
+For the line `s1 got a vote from s2 in term 3`, a mapping might return:
 
     Reading(node="s1", receives={"type": "Vote", "src": "s2"}, after={"term": 3})
 

@@ -1,17 +1,4 @@
-"""The options of trace validation (`follow`).
-
-`follow` turns the records of a log into *events*, and searches for a run of the model whose steps match them.
-A *hidden* step is one that the log does not show, and that the search may insert. A *story* is a list of
-steps that the user writes in place of a log.
-
-`FollowOptions` declares what the user can set. Each `Option` has the section of `--help`, the kind of value,
-and the help text, from which the command's flags are made. `disables` names the options or sections that have
-no effect if this one is given. `no_effect` lists the cases in which this one has none: `{"story": False}`
-means "without `--story`". Constants such as `TIME` are options that other commands share.
-
-If a log does not fit, `follow` may try again under other assumptions, such as another order of the events.
-Each such search is an *attempt*, and a `Request` has its settings.
-"""
+"""The options of `follow`: as the user gives them, and as one search of the logs uses them."""
 
 from __future__ import annotations
 
@@ -31,8 +18,6 @@ DEFAULT_MAX_STEPS: Final = 100_000
 
 @dataclass(frozen=True, kw_only=True)
 class FollowOptions:
-    """The options of `follow`, as the user gave them."""
-
     story: Annotated[
         str | None,
         Option(
@@ -148,7 +133,7 @@ class FollowOptions:
 
 @dataclass(frozen=True, kw_only=True)
 class Request(FollowOptions):
-    """One attempt to match a log.
+    """The settings of one `Attempt` to match a log.
 
     The options that are declared again here have been resolved against the model and the mapping. The fields
     from `time_field` on are internal, and differ between attempts.
@@ -157,13 +142,10 @@ class Request(FollowOptions):
     sources: Sequence[tuple[str, Source]]
     """The name and content of each log."""
     read_options: ReadOptions = field(default_factory=ReadOptions)
-    """How the logs are split into records."""
     mapping: Callable[..., Any] | None = None
     properties: Sequence[str] = ()
     has_selected_properties: bool = False
-    """Whether the user has chosen `properties`. If so, all are enforced. If not, those that were added to a
-    catalogue model after its release are *advisory*: a failure is reported, but leaves the verdict as it
-    is."""
+    """Whether the user has chosen `properties`. If so, none of them is advisory."""
     failures: dict[str, bool] = field(default_factory=dict)
     """For each property that has failed, True if it raised an exception. Each attempt adds to this dict."""
     failed_advisory: Sequence[str] = ()
@@ -174,13 +156,12 @@ class Request(FollowOptions):
     keep_run: bool = False
     """Whether the result has the whole run as its trace, and not only the last steps."""
     progress: Progress | None = None
-    """Receives reports of progress."""
     order_by: str | None = None
     """The field by which the user wants the events sorted; "" for none, and None to look for one."""
     each: str = ""
     """The field by which the log was split into runs."""
     time_field: str = ""
-    """The field of the time stamps, whether it was given or found."""
+    """The field of the time stamps, given or found; or several alternatives with commas between them."""
     follows_time: bool = False
     """Whether events must be taken in the order of `time_field`. If not, they may be taken in another order,
     which the result lists as a guess."""

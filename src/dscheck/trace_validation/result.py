@@ -1,15 +1,4 @@
-"""The result of `follow`, and its reports as text, JSON, HTML, JUnit XML and ITF.
-
-`follow` checks that a log is a run of a model, or searches for a run with the steps of a *story*, which the
-user writes instead of a log. An *event* is a record of the log that stands for a step or shows values.
-
-A log *fits* if some run of the model explains all its events. *Run* has a second meaning in `runs`, `run` and
-`find_worst`: the options `each` and `separate` split the input into recorded runs of the system, and each is
-checked on its own.
-
-A *place* says where a step is in the log or story. In a report, a `Fact` is a text with a label, and a *role*
-such as "step" or "note" selects the style of a line.
-"""
+"""The result of `follow`, and its reports as text, JSON, HTML, JUnit XML and ITF."""
 
 from __future__ import annotations
 
@@ -174,7 +163,6 @@ class Validation(Outcome):
         return render_itf(self.trace, self.headline, self.step_lines, self.params)
 
     def _build_check(self) -> Check:
-        """Return this result as a test case for JUnit XML."""
         kinds = {Verdict.VIOLATED: "failure", Verdict.UNDECIDED: "error"}
         problem = (kinds[self.verdict], self.headline) if self.verdict in kinds else None
         name = self.run or ", ".join(self.logs) or "story"

@@ -1,4 +1,4 @@
-"""Search for a shortest run that matches a story: a sequence of steps, with `...` for any steps in between.
+"""Searches for a shortest behaviour that matches a story: a sequence of steps, with `...` for any between.
 
 >>> story = parse_story("timeout(s1); crash(s2) ... become_leader(s1)")
 >>> [(step.label, step.follows_gap) for step in story]
@@ -6,13 +6,11 @@
 
 The model is extended with a variable that counts the matched steps. A step is enabled only if it is the
 story's next one, or lies in a gap. An added invariant fails when all steps are matched, so the engine's
-shortest counterexample to it is the run. The entry point is `find_story`. Its verdict is "holds" if there is
-such a run, and "violated" if a complete search finds none.
+shortest counterexample to it is the behaviour. The verdict is "holds" if there is one, and "violated" if a
+complete search finds none.
 
-A step's *label* is its text in a trace, such as `timeout(s1)` or `on_vote(s2) Vote(term=1) s1->s2`. A story
-may leave out the arguments or the message. A `System` is a model as the engine runs it, with an `Instance`
-for each step or property and its arguments. A model's *bounds* limit its states, and its *fault budgets*
-limit the number of crashes and other faults in a run.
+A story writes a step as its label in a trace, such as `timeout(s1)` or `on_vote(s2) Vote(term=1) s1->s2`, and
+may leave out the arguments or the message.
 """
 
 from __future__ import annotations
@@ -139,20 +137,15 @@ class _StorySystem(System):
             "story_goes_on": always(story_goes_on),
             "__module__": type(model).__module__,
         }
-        # `product` is an instance of a subclass of the model, with the counter and the invariant.
         product: Model = type(type(model).__name__, (type(model),), members)(**model.params)
         self._place = product.layout.place(product, _POSITION)
-        # The model's own properties are not checked. `Surroundings` detects changes to objects outside the
-        # state. With `direct="off"`, each step runs in a `TrackedRun`, which records its reads and writes.
+        # The model's own properties are not checked. `_perform_step` needs tracked runs.
         super().__init__(
             product, properties=["story_goes_on"], surroundings=Surroundings(product), direct="off"
         )
 
     def _add(self, instances: Iterable[Instance]) -> None:
-        """Add the model's steps and properties to the system, with each step wrapped by `_perform_step`.
-
-        `System` calls this. An instance that `repeats_steps` exists only for fairness, and is left out.
-        """
+        """Wrap each step in `_perform_step`. Those that exist only for fairness are left out."""
         super()._add(
             replace(instance, perform=partial(self._perform_step, instance))
             if instance.kind in STEPS
@@ -185,14 +178,11 @@ class _StorySystem(System):
 
 
 class _SearchResult(NamedTuple):
-    """The outcome of one search."""
-
     trace: Trace | None
     """The run, or None if none was found."""
     step_lines: tuple[str, ...]
     """For each step of the run, a text such as "step 2 of the story"; empty for a step in a gap."""
     furthest: int
-    """The greatest number of the story's steps that any run has matched."""
     report: Report
 
 
@@ -354,9 +344,9 @@ def _project(trace: Trace) -> tuple[Trace, tuple[str, ...]]:
 def _explain_step(model: Model, trace: Trace | None, step: StoryStep, budget: Budget) -> list[str]:
     """Return why a step is not possible at the end of a trace, or else at the start.
 
-    The search shows only that the step is impossible. But `follow_logs`, which checks a log against a model,
-    also says which guard fails. So the trace and the step are given to it as a log, with one `Reading` for
-    each step. Bounds and fault budgets do not apply to a log, so if the log fits, they are the likely cause.
+    The search shows only that the step is impossible, but `follow_logs` also says which guard fails. So the
+    trace and the step are given to it as a log. Bounds and fault budgets do not apply to a log, so if the log
+    fits, they are the likely cause.
     """
     records: list[Any] = list(list_trace_records(trace, {})) if trace else []
     records.append(Reading(step.label))

@@ -1,7 +1,16 @@
-"""The search for a run of the model through a whole log, and the verdict that follows from it.
+"""The search for a behaviour of the model through a whole log, and the verdict that follows from it.
 
-From the outside in: `runs` splits logs that hold several runs. `follower` finds the parameters and the order
-of one run's logs. `attempt` makes one or more passes over them, each with a `search`. `conclusion` turns the
-last pass into a result, with a trace from `decoding` and `rendering`, and with what `accounting` and
-`ignored_fields` say was not checked.
+    runs.py             splits logs that hold several recorded runs, and combines their results
+    follower.py         finds the parameters and the order of one run's logs, and decides the verdict
+    attempt.py          makes one or more passes over them
+    search.py           the search of one pass
+    conclusion.py       turns the last pass into a result
+    accounting.py       lists what was checked, assumed and left out
+    ignored_fields.py   finds the ignored fields that may matter
+    decoding.py         builds the result's trace
+    rendering.py        formats its values
+
+An *attempt* is one pass over the logs, with the settings of one `Request`. A *goal* is a state in which a
+behaviour through all events ends. A *dead end* is an event that no reading could explain; the furthest one is
+reported.
 """

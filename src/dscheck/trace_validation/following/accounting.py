@@ -4,23 +4,10 @@
     checked   2 events; 1 invariant
     assumed   guesses: 1 argument guessed (rm of prepare)
 
-To *follow* a log is to search for a run of the model that *fits* it: one that has the logged steps and
-values. The account is printed with the verdict. A log can fit merely because too little of it was used, as
-when it shows no step of the model. Such a case adds a `Doubt`, or an `Omission` with `may_hide_violation`,
-and either makes the verdict undecided. An `Omission` with `ignored` is left out on purpose, and is the only
-kind that the option `strict` accepts.
+A log can fit merely because too little of it was used, as when it shows no step of the model. Such a case
+adds a `Doubt`, or an `Omission` with `may_hide_violation`, and either makes the verdict undecided.
 
-The entry point is `build_account`. It takes an `Attempt`, which is one pass over the logs, with these parts:
-
-* `request` has the user's options.
-* `reader` turns records into events with a *mapping*, a function that says which step and values a record
-  shows. The *default mapping*, `reader.default`, matches a record's fields with the model by their names.
-* `interpreter` runs the model's steps, and notes which were `taken` and which values were `compared`. It
-  *guesses* what a record leaves open, such as an argument, by trying the possible values.
-* `search` looks for the run, and interleaves the `streams`: sequences of events whose order is known.
-  `furthest` is the number of events that it has matched.
-
-`goal` is always the end of the run that fits the whole log, or None if no such run was found.
+`goal` is None if no behaviour fits the whole log.
 """
 
 from __future__ import annotations
@@ -95,7 +82,6 @@ def build_account(attempt: Attempt) -> Account:
     omissions = [
         count_omission(skipped_count, "record", "passed over by the mapping", ignored=True),
         *_list_unused_fields(attempt),
-        # An advisory property was added to a catalogue model after its release. Its failure is only reported.
         *(
             Omission(name, 1, FAILED_ADVISORY, f"see the violation with --property {name}")
             for name in request.failed_advisory
@@ -120,7 +106,7 @@ def build_account(attempt: Attempt) -> Account:
 
 
 def describe_hidden(attempt: Attempt) -> str:
-    """Describe the limit on hidden steps, which the search inserts because the log does not show them."""
+    """Describe the limit on hidden steps."""
     limit = plural(attempt.request.max_hidden, "hidden step")
     return f"at most {limit} between two events ({', '.join(attempt.request.hidden or ())})"
 
@@ -153,7 +139,6 @@ def _find_log_of_unnamed_node(attempt: Attempt) -> str:
     make the log fit by guessing that s2 took them. A node that is alone in its class cannot be guessed
     wrongly, so its log does not count. Return "" if there is no such log.
     """
-    # `files_by_actor` has an entry for each node that a record names as the one that acts.
     if len(attempt.logs) < 2 or attempt.reader.files_by_actor:
         return ""
     nodes = attempt.interpreter.variables.nodes
@@ -193,15 +178,13 @@ def _list_assumptions(attempt: Attempt, goal: Snapshot | None) -> Iterator[str]:
 
 def _list_warnings(attempt: Attempt, goal: Snapshot) -> Iterator[str]:
     request, reader = attempt.request, attempt.reader
-    # `complete_sends` promises that the log shows every message sent, and `unshown` has those still missing.
-    # They are expected if the option `until` has cut the log short.
+    # Unshown messages are expected if the option `until` has cut the log short.
     if request.complete_sends and goal.unshown and request.until is None:
         count = plural(len(goal.unshown), "message")
         yield f"the log ends before it shows {count} that the model sent, such as {describe(goal.unshown[0])}"
     for name, where in attempt.interpreter.comparison.omitted_entries.items():
         yield f"at {where}, the table {name} lacks an entry that the model has changed; it was not compared"
-    # Time stamps that go back are found in two ways: `first_late_line` for several logs, and `descents` for
-    # one. A field that goes back in more than the share `MAX_DESCENTS` of the lines is no time stamp.
+    # `first_late_line` is for several logs, and `descents` for one.
     if reader.first_late_line:
         yield (
             f"the field {request.time_field} goes back at {reader.first_late_line}, but the lines of that "

@@ -1,25 +1,15 @@
-"""Passes over the logs: each `Attempt` is one search for a run, within the limits on time and steps.
+"""Passes over the logs: each `Attempt` is one search, within the limits on time and steps.
 
-The first pass takes two shortcuts. They cannot make a wrong log fit, but may lose a valid run:
+The first pass takes two shortcuts. They cannot make a wrong log fit, but may lose a valid behaviour:
 
 * It tries only one order of the events of different logs. If the logs of s1 and s2 both write a shared
   variable, only the other order may fit.
 * It merges equal messages in flight if the model's network does. If a node really sent `Ping()` twice and the
   log shows two receipts, the second then finds no message.
 
-So if the first pass finds no run, and a shortcut may be the reason, `search_fully` makes further passes
-without it. Before a mismatch is reported, `find_unlogged_cause` and `may_need_other_order` look for two more
-harmless explanations.
-
-Terms:
-
-* An *event* is a logged step, and a *hidden* step is one that the log does not show. A *run* is a sequence of
-  the model's steps, and the logs *fit* if some run explains all their events. Otherwise there is a
-  *mismatch*.
-* A *stream* is a sequence of events whose order is known, such as those of one log.
-* The `Search` chooses the next event or hidden step, and the `Interpreter` executes it on the model. The
-  search's `goals` are the states in which a run through all events ends.
-* A `Request` has the options. A further pass gets a copy in which a shortcut is switched off.
+So if the first pass finds none, and a shortcut may be the reason, `search_fully` makes further passes without
+it. Before a mismatch is reported, `find_unlogged_cause` and `may_need_other_order` look for two more harmless
+explanations.
 """
 
 from __future__ import annotations
@@ -66,8 +56,6 @@ def describe_interrupt(interrupt: KeyboardInterrupt) -> str:
 
 
 class Attempt:
-    """One pass over the logs."""
-
     def __init__(self, model: Model, request: Request, budget: Budget) -> None:
         self.model, self.request, self._budget = model, request, budget
         self.logs = [open_log(name, source, request.read_options) for name, source in request.sources]

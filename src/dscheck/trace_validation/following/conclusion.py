@@ -1,23 +1,10 @@
-"""Turns a finished search for a run through a log into a `Validation`, the result of `follow`.
+"""Turns a finished `Attempt` into a `Validation`, the result of `follow`.
 
 `follower` decides which of the three verdicts applies, and calls one method of `Conclusion`:
 
     describe_fit         commit.jsonl fits TwoPhaseCommit
     describe_mismatch    commit.jsonl does not fit TwoPhaseCommit at line 4 of 4
     describe_undecided   commit.jsonl is undecided at line 4 of 4
-
-Terms:
-
-* A *run* is a sequence of steps of the model. It *fits* if it explains all *events*, the entries of the logs.
-* An *attempt* is one search for such a run, with the options in its `request`. Its `stop` names the limit
-  that cut it short, and is empty if none did.
-* A *goal* is a state in which a fitting run ends. With the option `until`, runs end at that line, and the
-  search collects all goals for the result to list. A `Snapshot` is a state with the path that led to it.
-* A *dead end* is the furthest event at which a run failed. Its `mismatch` has the reason: either a violated
-  property (`finding`), or a difference from the log, perhaps in some *cells* (variables or entries of dicts).
-* A *guess* is what a run assumes although the log does not show it, such as a *hidden* (unlogged) step.
-* The *account* lists what was checked and left out. A fit is still undecided if the account has a *doubt*,
-  which is something that may hide a violation.
 """
 
 from __future__ import annotations
@@ -69,8 +56,6 @@ def describe_interruption(model: Model, logs: Sequence[str], interrupt: Keyboard
 
 
 class Conclusion:
-    """Builds the result of an attempt."""
-
     def __init__(self, attempt: Attempt, extra_account: Account) -> None:
         """`extra_account` has the doubts and warnings from other attempts on the same logs."""
         self._extra_account = extra_account
@@ -84,14 +69,11 @@ class Conclusion:
         search, wanted = self._attempt.search, []
         if search is None:
             return []
-        # `hidden_tried` counts how often each hidden step was inserted. `uncertain` counts how often each
-        # cell differed between states that the log could not distinguish.
         if search.hidden_tried:
             steps = [name for name, _ in search.hidden_tried.most_common(_MAX_NAMES)]
             wanted.append(f"the steps {join_with_and(steps)}")
         if names := list(dict.fromkeys(cell.name for cell, _ in search.uncertain.most_common())):
             wanted.append(f"the values of {join_with_and(names[:_MAX_NAMES])}")
-        # The search had to try every interleaving of the events of different logs or nodes.
         if self._attempt.request.tries_all_orders:
             wanted.append("a common order or vector clocks")
         return [f"to decide it, log {'; or '.join(wanted)}"] if wanted else []
@@ -104,13 +86,10 @@ class Conclusion:
         return f"{search.dead_end.event.where} does not fit: {search.dead_end.mismatch.text}"
 
     def describe_fit(self, search: Search) -> Validation:
-        """Return the result if some run fits."""
         until, stop = self._request.until, self._attempt.stop
         account = self._build_account()
         verdict = account.verdict(complete=True)
         scope = "" if until is None else f" up to line {until:,}"
-        # An advisory property is one whose failure is reported, but does not decide the verdict. The headline
-        # names those that failed as exceptions.
         scope += format_exceptions(self._request.failed_advisory)
         headline = account.qualify(
             f"{self._subject} {'fit' if self._is_plural else 'fits'} {self._model}{scope}"
@@ -120,13 +99,12 @@ class Conclusion:
         # A limit can stop a search that has a goal only while it collects further goals for `until`.
         reasons = [f"more states may be possible there: {stop}"] if stop else []
         reasons += self._describe_other_violation()
-        # `scans.advise` names a method of the model that made the search slow, if there is one.
         reasons += self._attempt.interpreter.context.scans.advise()
         result = self._build(verdict, headline, reasons, search.goals[0], account)
         return result if until is None else replace(result, states=_format_distinct_states(search.goals))
 
     def describe_undecided(self, stop: str, advice: Sequence[str]) -> Validation:
-        """Return the result if no run was found, but one may exist. `stop` says why that is open."""
+        """Return the result if no behaviour was found, but one may exist. `stop` says why that is open."""
         search = self._attempt.search
         # Report the event after the longest run. If a run has failed that far into the log, show its mismatch
         # too. An earlier dead end is irrelevant, because another run got past it.
@@ -248,8 +226,8 @@ def _describe_last_write(dead_end: DeadEnd) -> str:
 def _names_cell(named: Cell, cell: Cell) -> bool:
     """Return whether `named`, a cell of a mismatch, refers to the model's `cell`.
 
-    An entry of a dict is a `Place` with the dict in `within`. The mismatch may have its key as the log writes
-    it, such as the text "s1" for the node s1. So the keys of two entries are matched like logged values.
+    The mismatch may have the key of a dict's entry as the log writes it, such as the text "s1" for the node
+    s1. So the keys of two entries are matched like logged values.
     """
     if isinstance(named, Place) and isinstance(cell, Place) and named.within and named.within is cell.within:
         return matches(cell.key, named.key) or matches(cell.key, format_value(named.key))

@@ -1,22 +1,11 @@
-"""Converts the end of a run that `follow` has found into a `Trace`, which reports can print and draw.
+"""Converts the end of a behaviour that `follow` has found into a `Trace`, which reports can print and draw.
 
-The search keeps only the last state, and for each *move* (a step, or an assignment from the log) the old
-values of the *cells* that it wrote. A cell is a variable, or the copies of one message in flight. So
+The search keeps only the last state, and for each `Move` the old values of the cells that it wrote. So
 `build_trace` goes backwards, and undoes one move at a time:
 
     last state    term = 3
     move 2        old: {term: 2}    gives the step "term: 2 => 3"
     move 1        old: {term: 1}    gives the step "term: 1 => 2", and the start term = 1
-
-The moves are in `state.path`, a linked list from the last one backwards, whose oldest links may have been
-dropped. A move has these fields:
-
-    step      the model's method with its arguments; None for an assignment from the log
-    where     its line of the log; a move that `is_hidden` is not in the log, and precedes that line
-    old       the previous value of each cell that it wrote
-    changed   those of these cells whose values may differ from the old ones
-    entries   the entries of dicts that it changed, each with its `key` and the cell that it is `within`
-    copies    the new value of each message's cell (an `Envelope`) that it wrote
 """
 
 from __future__ import annotations
@@ -180,8 +169,8 @@ def _list_initial_messages(model: Model, start: dict[str, str]) -> Iterator[Trac
 def build_rejected_step(model: Model, mismatch: Mismatch, place: str) -> Step:
     """Return the step that does not fit the log. It has no effects, since the model could not take it.
 
-    If no step of the model was found to try, the label comes from the *reading*: what the log's record says
-    about the action, its node, and the message that it `receives`. `place` is where the log has the record.
+    If no step of the model was found to try, the label comes from the reading. `place` is where the log has
+    the record.
     """
     if step := mismatch.step:
         actor = get_actor(step)

@@ -1,30 +1,15 @@
-"""Follows the logs of one run: finds their parameters and their order, and gives the verdict.
-
-To *follow* logs is to search for a run of the model that has the logged steps. If there is one, they *fit*.
+"""Follows the logs of one recorded run: finds their parameters and their order, and gives the verdict.
 
 `follow_logs` is the entry point. Each of these layers may repeat the ones below it:
 
 1. `follow_logs` starts again if a record needs other parameters, as with `Start(nodes=5)`.
-2. `_follow_without_failed_advisory` starts again without a failed *advisory* property. That is one which was
-   added to a catalogue model after its release, so its failure is reported but does not decide the verdict.
+2. `_follow_without_failed_advisory` starts again without an advisory property that has failed.
 3. `_follow_in_some_order` handles several files. It first tries the order of their time stamps. And if
    `a.log` and `b.log` both have steps of s1, they may be separate runs, so it also follows each alone.
-4. `search_fully` searches for a run, and returns an `Attempt`.
+4. `search_fully` searches for a behaviour, and returns an `Attempt`.
 
 `_conclude` then gives the verdict. "Does not fit" requires that no limit and no gap in the log can explain
 the mismatch; otherwise the result is undecided.
-
-Terms:
-
-* The *mapping* is the user's function that turns a log's records into events, each a step of the model.
-* A *hidden* step is one that the log omits, and that the search may insert, up to a limit.
-* An `Attempt` is one search. It `is_refuted` if no run exists, with any number of hidden steps, and its
-  `stop` says why it was cut short. Its `search.goals` are the states that explain all events, and
-  `search.dead_end` is the place where it got no further.
-* An `Account` lists a result's guesses, warnings and doubts. A doubt (`untested`) turns "holds" into
-  undecided, whereas a warning is only shown.
-* `request.order_by` is the user's field of time stamps: "" for none, and None to detect one. With
-  `follows_time`, the events must be taken in the order of that field.
 """
 
 from __future__ import annotations
@@ -129,7 +114,6 @@ def _scan(attempt: Attempt) -> None:
 def _follow_without_failed_advisory(model: Model, request: Request, budget: Budget) -> Validation:
     """Follow the logs. If they do not fit, and an advisory property has failed, try again without it."""
     while True:
-        # The search adds to `failures` each property that fails, and whether it raised an exception.
         request = replace(request, failures={})
         try:
             result = _follow_in_some_order(model, request, budget)

@@ -11,14 +11,9 @@ Unless the user writes a mapping, a record's fields are matched with the model b
 and this log would fit the model although its last line is wrong. But the values of `epoch` mostly follow
 `term`. So the field is reported, and the verdict is undecided until the user renames it.
 
-An *event* is a record with its `ignored` fields and its `Reading`, which has what was understood: the
-`action`, its `node`, `args` and `choices`, the message that it `receives`, and the variables `after` it. An
-argument that the record leaves open is *guessed*: the search tries each value of its *domain*. So an event
-may lead to several possible states.
-
-The search calls `IgnoredFields.observe` for each event. That compares each ignored field with the arguments
-that had to be guessed, and with the *parts* of the model that the record does not show: variables, choices
-and message fields. At the end, `find_relevant` applies these rules:
+`IgnoredFields.observe` compares each ignored field of an event with the arguments that had to be guessed, and
+with the *parts* of the model that the record does not show: variables, choices and message fields. At the
+end, `find_relevant` applies these rules:
 
 * A time stamp, a copy of another field, or a field that mostly rises by 1 from line to line is harmless.
 * `_find_argument`: a field such as `"who": "s2"` has values that a guessed argument can have.
@@ -109,8 +104,6 @@ class _Occurrence:
 
 
 class IgnoredFields:
-    """Compares the ignored fields of a log with the model."""
-
     def __init__(self, interpreter: Interpreter) -> None:
         self._interpreter = interpreter
         self._sampled: Counter[tuple[Any, int]] = Counter()
@@ -187,7 +180,6 @@ class IgnoredFields:
     def _iter_open_arguments(self, reading: Reading) -> Iterator[tuple[str, list[Any]]]:
         """Yield each argument of an action that a reading leaves to be guessed, with its possible values."""
         steps, name = self._interpreter.steps, reading.action
-        # `fixed` has the steps that need no particular message, so their arguments can be listed in advance.
         if name is None or name not in steps.fixed or reading.receives is not None:
             return
         node = None if reading.node is None else self._interpreter.variables.get_node(reading.node)
@@ -215,8 +207,6 @@ class IgnoredFields:
                     yield _Part(f"the field {name} of a message", getattr(message, name))
         # `facts` has the variables that the record shows: "term" for the path "s1.term".
         facts = {path.rpartition(".")[2] for path in reading.after or ()}
-        # `delta` has the state's values as far as they differ from a base that all states share. `old` has
-        # the previous values of what the step wrote. A `FaultBudget` is the model's counter of faults.
         before = {**state.delta, **move.old} if move else state.delta
         for owner in filter(None, (node, self._interpreter.context.model)):
             for name, variable in variables_of(type(owner)).items():

@@ -1,17 +1,7 @@
 """Renders the value of a variable as text, and encodes it for the Informal Trace Format (ITF).
 
-    renderer.format(votes, value)        "{s1, s2}"
-    renderer.encode([(votes, value)])    an entry with {"#set": ["s1", "s2"]}
-
-A *cell* such as `votes` identifies a variable.
-
-Large values are stored in forms that successive states can share. `decode` converts them to plain values:
-
-    variable     cell            stored value
-    dict         a `Collection`  `Entries`, which maps each key to a tuple with only its value
-    set          a `Collection`  a set of objects, each of which has one member as its `key`
-    long list    any other       `LongItems`, a sequence of `chunks`
-    all else     any other       the value itself
+renderer.format(votes, value)        "{s1, s2}"
+renderer.encode([(votes, value)])    an entry with {"#set": ["s1", "s2"]}
 """
 
 from __future__ import annotations

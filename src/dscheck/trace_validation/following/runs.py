@@ -1,4 +1,4 @@
-"""Follows logs that hold several independent runs of the model, and combines the results.
+"""Follows logs that hold several recorded runs, and combines the results.
 
     {"order": 17, "action": "prepare", "node": "rm1"}
     {"order": 18, "action": "abort"}
@@ -8,16 +8,7 @@ With `each="order"`, lines 1 and 3 are the run `order=17`, and line 2 is the run
 each file or folder is a run. Every run starts in the model's initial state.
 
 The combined verdict is the worst one. Counts are added up, and a step is "never taken" only if no run took
-it. The entry point is `follow_runs`.
-
-To *follow* a log is to search for a run of the model that matches it. If there is one, the log *fits*. The
-result is a `Validation`, of which these fields are combined:
-
-    account          what the verdict rests on: guesses about the input, what was left out, and doubts
-    coverage         by kind ("step", "variable", ...) and name, whether the log tested that part of the model
-    liberties        by kind, how often the search assumed what the log does not show, such as a hidden step
-    guesses_summary  the liberties in one line of text; it is unrelated to `account.guesses`
-    failed_advisory  the properties that failed, but that the verdict does not cover
+it.
 """
 
 from __future__ import annotations
@@ -140,7 +131,7 @@ def _combine_runs(
         for kind, parts in run.coverage.items():
             summed = coverage.setdefault(kind, {})
             summed |= {name: is_covered or summed.get(name, False) for name, is_covered in parts.items()}
-    # `untested` has the reasons why a run proves too little. They do not matter beside a violation.
+    # The reasons why a run proves too little do not matter beside a violation.
     doubts = () if worst.verdict is Verdict.VIOLATED else worst.account.untested
     events = sum(run.events for run in runs)
     # `describe_guesses` takes counts by kind and by a detail, which the totals do not have.

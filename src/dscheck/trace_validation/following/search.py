@@ -1,19 +1,14 @@
-"""Beam stack search for a run of the model through all events of a log.
+"""Beam stack search for a behaviour of the model through all events of a log.
 
-A log rarely determines the run. If it twice says "a vote arrived", without the senders, then:
+A log rarely determines the behaviour. If it twice says "a vote arrived", without the senders, then:
 
     after line 1    votes = {s2}  or  votes = {s3}     two states
     after line 2    votes = {s2, s3}                   one again
 
-So a few states, the *beam*, go through the log together, and merge when they become equal. Further
-alternatives wait on a stack, and are tried when all current states have failed. These are more states, other
-orders of the events, and *hidden steps*: steps that the log does not show. So a log that determines its
-states needs constant memory, a fitting run is found early, and a refutation is exhaustive.
-
-An *event* is a record with its *readings*, the steps that it may stand for. A *stream* is a sequence of
-events whose order is known, such as one node's file, and its *head* is its next event. A *goal* is a state at
-the end of all streams. States are stored as differences from a shared *base*, which an undo log restores when
-the search backtracks. A state's difference is its `delta`, and `base.fingerprint(delta)` is its hash.
+So a few states, the beam, go through the log together, and merge when they become equal. Further alternatives
+wait on a stack, and are tried when all current states have failed. These are more states, other orders of the
+events, and hidden steps. So a log that determines its states needs constant memory, a behaviour that fits is
+found early, and a refutation is exhaustive.
 
 Here is the search with a beam of width 1, if line 1 has the successors A and B, and only B fits line 2:
 
@@ -21,9 +16,6 @@ Here is the search with a beam of width 1, if line 1 has the successors A and B,
     2. `_advance` moves A's delta into the base (`absorb`), and the base logs the old values.
     3. Line 2 gives no successor. `run` pops the iterator, undoes the base to the mark, and gets B.
     4. B is the last alternative, so the stack stays empty. `_advance` discards the undo log (`forget`).
-
-The `Interpreter` applies one reading to one state. Each state counts its *guesses* for the report: what its
-run assumes although the log does not show it.
 """
 
 from __future__ import annotations
@@ -96,15 +88,8 @@ class DeadEnd:
 class Search:
     """One search. The attributes describe how far it got, also if an exception stopped it.
 
-    `has_clocks` says that the events have vector clocks. These options of `request` apply:
-
-    * `hidden`: the names of the steps that may be hidden, and `max_hidden`: how many between two events.
-    * `tries_all_orders`: try every interleaving of the streams, instead of one.
-    * `follows_time`: take the events in the order of their time stamps.
-    * `until`: the user wants all possible states at some line, where the first stream ends. The search is
-      then *partial*.
-    * `last_event`: stop once this many events are explained.
-    * `keep_run`: keep all moves, and not only the last few.
+    `has_clocks` says that the events have vector clocks. With `request.until`, the search is *partial*: it
+    finds all possible states at the end of the first stream, instead of one at the end of all.
     """
 
     def __init__(
@@ -122,7 +107,6 @@ class Search:
         self._keeps_run, self._last_event = request.keep_run, request.last_event
         self._follows_time = request.follows_time
         self._is_partial = request.until is not None
-        """Whether to find all states at the end of the first stream, instead of one at the end of all."""
         self._width = 1 if hidden or tries_all_orders else _BEAM_WIDTH
         self._is_linear = len(streams) == 1 and not hidden
         """Whether the only alternatives are other states: there is one stream, and no hidden step."""
@@ -153,9 +137,6 @@ class Search:
         self.needs_more_hidden = False
         """Whether the limit on hidden steps kept the search from some state."""
         self.ignored_fields = IgnoredFields(interpreter)
-        """Looks for fields of the log that were ignored, although their values follow a variable of the
-        model.
-        """
 
     def run(self) -> None:
         """Search until a goal is found, or all goals of a partial search, or nothing is left."""
@@ -244,9 +225,9 @@ class Search:
         last_stream, _ = enabled[-1]
         if sum(position) == self.furthest:
             self.frontier_event = first_event
-        # A *repeat*, the receipt of a message that was delivered before, is unlikely. So the successors
-        # without one come first. If they all fail, the loop below applies the event again with repeats, and
-        # `_visited` filters out the states that were tried.
+        # The repeated receipt of a message is unlikely. So the successors without one come first. If they all
+        # fail, the loop below applies the event again with repeats, and `_visited` filters out the states
+        # that were tried.
         if self._is_linear and self._interpreter.context.network.may_duplicate:
             successors = self._apply_without_repeats(states, first_event)
             if self._interpreter.finder.has_deferred_repeats:
@@ -444,10 +425,7 @@ class Search:
                 self._note_dead_end(progress, event, max(mismatches, key=lambda mismatch: mismatch.rank))
 
     def _note_dead_end(self, progress: int, event: Event | None, mismatch: Mismatch) -> None:
-        """Keep the best dead end: the one after the most events, and then the one with the highest `rank`.
-
-        A mismatch has a higher rank if more of its reading matched before it failed.
-        """
+        """Keep the best dead end: the one after the most events, and then the one with the highest `rank`."""
         best = self.dead_end
         if best is None or (progress, mismatch.rank) > (best.progress, best.mismatch.rank):
             assert mismatch.state is not None

@@ -1,7 +1,6 @@
 """The mapping that `dscheck follow` uses for records that have the model's own names.
 
-A *mapping* turns each record of a log into a `Reading`: a step of the model, and *facts*, which are logged
-values of variables. If the model has `timeout(self, s)` and its nodes have the variable `term`:
+If the model has `timeout(self, s)` and its nodes have the variable `term`:
 
     {"event": "timeout", "s": "s1", "term": 2, "host": "a"}
     Reading("timeout", args={"s": "s1"}, after={"term": 2})
@@ -10,15 +9,8 @@ The action is taken out of the record first, then the fields named like its para
 `_PARTS`. What remains (`rest` in the code) is a fact if the model has such a variable. Any other field, here
 `host`, is ignored and listed. If it may matter, as a misspelt `terms` would, the verdict is undecided.
 
-Terms:
-
-* A *step* is an action, a fault, or a *handler*, the method that receives a message. A record gives it by its
-  name, or by a *label* as in traces, such as `timeout(s1)`. `translate_label` updates names of old releases.
-* A *path* names a fact: `term`, `s1.term`, `s1.match[s2]` or `len(log)`.
-* A *state* is an object of facts inside a record, such as the value of `before` or `after`.
-* A *property* is here a Python `@property` of the model or a node, whose value a state may give too.
-* A `LineRecord` is the record of a line such as `INFO enter {"client": "c1"}`. Its *prefix* is the text
-  before the JSON.
+A record names its step, or gives its label as in traces, such as `timeout(s1)`. An object of facts inside a
+record, such as the value of `after`, may also give the value of a Python `@property`.
 
 docs/reference/mappings.md describes the records for users.
 """
@@ -54,10 +46,7 @@ _PARTS: Final = {
     "after": (("after", "state", "vars", "variables"), (dict,)),
     "clock": (("clock", "vc"), (dict,)),
 }
-"""For each *part* (field) of a `Reading`: the keys of a record that give it, and the types of their values.
-
-`choices` are the results of the step's `choose` calls, and `clock` is a vector clock.
-"""
+"""For each field of a `Reading`: the keys of a record that give it, and the types of their values."""
 _PART_KEYS: Final = frozenset(key for keys, _ in _PARTS.values() for key in keys)
 _VARIABLE: Final = re.compile(r"(?:len\()?(?:[^.\[\]]++\.)?(\w++)")
 """Captures the variable's name in a path, after an optional `len(` and an optional owner such as `s1.`."""
@@ -116,7 +105,6 @@ class DefaultMapping:
             self._names.add("up")
         if layout.partition:
             self._names.add("partition")
-        # The layout has a *place* for each variable of the model and of each node, with its default value.
         levels = [layout.default(place) for place in layout.places if place.name == "level"]
         self._has_numeric_level = bool(levels) and all(type(level) is int for level in levels)
         """Whether the model has a numeric variable `level`. If so, `"level": "info"` is not that variable."""
@@ -142,7 +130,6 @@ class DefaultMapping:
         if self._has_numeric_level and str(rest.get("level")).lower() in LOG_LEVELS:
             self.ignored["level"] = rest.pop("level")
             self.unused.setdefault("level", "")
-        # `node` says whose variables the facts are.
         node = rest.pop("node", None)
         # The fields of a handler's message may be at the top level of the record. That does not apply to the
         # `fixed` steps, such as the handler of a whole batch, which take no single message.
@@ -303,8 +290,8 @@ class DefaultMapping:
     ) -> Iterator[tuple[str, Any]]:
         """Yield the facts by path, also from `{"s1": {"term": 2}}` and `{"term": {"s1": 2}}`.
 
-        Both give `("s1.term", 2)`. Other names are added to `ignored`. `prefix` is here a node's name with a
-        dot. `is_state` is false for the top-level fields of a record, among which properties do not count.
+        Both give `("s1.term", 2)`. Other names are added to `ignored`. `prefix` is a node's name with a dot.
+        `is_state` is false for the top-level fields of a record, among which Python properties do not count.
         """
         for name, value in facts.items():
             if isinstance(value, dict) and name in self._nodes and not prefix:

@@ -1,26 +1,13 @@
 """Turns the records of a log into events, by applying a mapping to each.
 
-A *mapping* is a function, the user's or the default one, from a record to its *readings*: the steps of the
-model that it may stand for. An *event* is a record with at least one reading:
-
     record                          the mapping returns                  result
     {"text": "s1 timed out"}        Reading("timeout", ["s1"])           an event
     {"text": "listening on 80"}     []                                   skipped, and counted
     {"text": "cluster of 5"}        Start(nodes=5)                       `Restart`, unless nodes is 5
     {"text": "something else"}      None                                 LogError
 
-The entry point is `EventReader.read`. It also reads the time stamps, and collects what the verdict needs to
-know about the log as a whole, such as which nodes act in which file.
-
-`Start` says which parameters the model must have. After a `Restart`, the caller creates the model with those,
-and follows the log again from its first line. The *default mapping* matches a record's fields with the
-model's names. The `Interpreter` gives access to the model's steps and nodes.
-
-The `Request` has the options of `follow`, of which these matter here:
-
-* `time_field` is the field of the time stamps, or several alternatives with commas between them. The user has
-  named it if `order_by` is set, and otherwise it was detected.
-* `each` is a field whose values split the log into independent runs.
+The reader also reads the time stamps, and collects what the verdict needs to know about the log as a whole,
+such as which nodes act in which file.
 """
 
 from __future__ import annotations
@@ -69,8 +56,6 @@ _LABEL_ARGUMENT: Final = re.compile(r"\w++\(([^,)]*+)")
 
 
 class Event(NamedTuple):
-    """A record of a log with its readings."""
-
     where: Location
     readings: Sequence[Reading]
     record: Any
@@ -85,7 +70,10 @@ class Event(NamedTuple):
 
 
 class Restart(Exception):  # noqa: N818 - it is control flow
-    """The log needs a model with other parameters, or a saved trace needs a former revision of it."""
+    """The log needs a model with other parameters, or a saved trace needs a former revision of it.
+
+    The caller creates that model, and follows the log again from its first line.
+    """
 
     def __init__(self, params: dict[str, Any], where: Location, revision: int | None = None) -> None:
         super().__init__()
@@ -139,8 +127,6 @@ def locate_error(error: BaseException, log: str, where: Location) -> LogError:
 
 
 class EventReader:
-    """Applies a mapping to the records of logs, and counts what it sees."""
-
     def __init__(self, interpreter: Interpreter, request: Request) -> None:
         self._request, mapping = request, request.mapping
         self._interpreter, self._model = interpreter, interpreter.context.model
@@ -268,9 +254,8 @@ class EventReader:
     def _read_record(self, record: Any, where: Location) -> Sequence[Reading]:
         """Return the readings of a record; none if it is to be skipped."""
         result: Any
-        # A `TraceRecord` is a step of a trace that dscheck saved, perhaps for an earlier revision of a
-        # catalogue model. An `ItfState` is a state of a trace in the format of Quint and Apalache. If dscheck
-        # wrote that trace (`is_own`), it has the model's own names, so the user's mapping is not applied.
+        # A saved trace may be of an earlier revision of a catalogue model. An ITF trace that dscheck wrote
+        # has the model's own names, so the user's mapping is not applied.
         if type(record) is TraceRecord:
             if revision := find_needed_revision(type(self._model), record.revision):
                 raise Restart({}, where, revision)
@@ -320,6 +305,5 @@ class EventReader:
             has_step = reading.action is not None or reading.receives is not None
             self.has_inline_sends |= has_step
             self.has_separate_sends |= not has_step and bool(reading.sends)
-        # A record may stand for several steps in a row, and `previous` is then the step before this one.
         if reading.previous is not None:
             self._check_and_count(reading.previous)

@@ -2,17 +2,14 @@
 
     {"mbt::actionTaken": "timeout", "term": {"#map": [["s1", {"#bigint": "2"}]]}}
 
-`list_itf_states` decodes this state to `{"mbt::actionTaken": "timeout", "term": {"s1": 2}}`. `ItfMapping`
-then turns that into a *reading*, a step of the model with the values that must follow it: `Reading("timeout",
-after={"s1.term": 2})`. A state's *picks* are the arguments and choices of its step.
+`list_itf_states` decodes this state to `{"mbt::actionTaken": "timeout", "term": {"s1": 2}}`, and `ItfMapping`
+turns that into `Reading("timeout", after={"s1.term": 2})`.
 
 The format is specified by Apalache's ADR-015. dscheck and Quint name the step that led to each state.
 Apalache does not, so there any one step of the model may lead to it.
 
-A *fact* is the value of a variable under its *path*: `s1.term` for a variable of a node, `self.x` for one of
-the model, and `in_flight` for the messages in the network. A trace is *own* if dscheck wrote it. The
-variables ACTION and PICKS of a state hold the name and the picks of its step. `matches(actual, logged)`
-compares a value of the model with a decoded one.
+As in Quint, the *picks* of a state are here the arguments and choices of its step. A trace is *own* if
+dscheck wrote it.
 """
 
 from __future__ import annotations
@@ -52,7 +49,6 @@ def is_itf(head: bytes) -> bool:
 
 
 def is_own_itf(head: bytes) -> bool:
-    """Return whether it is a trace that dscheck wrote."""
     return is_itf(head) and bool(_OWN_SOURCE.search(head))
 
 
@@ -192,16 +188,14 @@ def _decode_variant(tag: str, content: Any) -> Any:
 class ItfMapping:
     """Maps ITF states to readings. Names are matched ignoring case, underscores and a `module::` prefix.
 
-    It rewrites each state as a record such as `{"action": "timeout", "args": {...}, "after": {...}}`. The
-    `default` mapping, which reads such records in ordinary logs, makes the reading. It also collects in
-    `unused` the fields that may matter, but were not understood.
+    It rewrites each state as a record such as `{"action": "timeout", "args": {...}, "after": {...}}`, from
+    which the default mapping makes the reading.
     """
 
     def __init__(self, interpreter: Interpreter, default: DefaultMapping) -> None:
         self._model, self._steps, self._default = interpreter.context.model, interpreter.steps, default
         self._nodes, layout = interpreter.variables.nodes, self._model.layout
         # Faults add variables to the state: counters for their budgets, `partition`, and `up` for each node.
-        # `_of_model` and `_of_nodes` list the names of the variables of the model itself and of its nodes.
         self._budgets = {place.name for place in layout.budgets.values()}
         self._of_model = list(variables_of(type(self._model)))
         if layout.partition:

@@ -1,6 +1,6 @@
 """Records of a log that remember the line that they came from, and a test of which fields a mapping reads.
 
-For the line `INFO enter {"client": "c1"}`, a mapping (the user's function from a record to a step) gets:
+For the line `INFO enter {"client": "c1"}`, a mapping gets:
 
 >>> record = LineRecord({"client": "c1"}, prefix="INFO enter")
 >>> record["prefix"], list(record)

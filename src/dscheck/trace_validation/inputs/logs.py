@@ -1,19 +1,13 @@
 """Splits a log of `follow` into records, each with its line number.
 
 `RecordReader`, which `verify` uses too, reads JSON, tables and text. `Log` adds the formats that only
-`follow` has: ITF (the JSON traces of Quint and Apalache), ShiViz (text with vector clocks), and a result that
-`explore` saved. It also handles JSON among other text:
+`follow` has: ITF, ShiViz, and a result that `explore` saved. It also handles JSON among other text:
 
     starting up                    left out, unless the mapping reads record["text"]
     INFO enter {"client": "c1"}    {"client": "c1"}, with record["prefix"] == "INFO enter"
     INFO enter client=c1           an error if it would be left out, since it looks like a step
 
-The *mapping* is the user's function from a record to a step of the model. `head` is always the first bytes of
-the file, and a *banner* is the text before its first JSON object. A `Record` is a pair of a line number and
-the content. A *plain* line is one without JSON.
-
-`RecordReader.read` opens `_source` (a file, or a list of records from Python), puts its lines in the iterator
-`_lines`, and calls the methods that `Log` overrides:
+`RecordReader.read` calls the methods that `Log` overrides. `head` is the first bytes of the file.
 
     _parse                  chooses the format; the inherited method tries the next three, in this order
       _find_header          returns a header if the file is a table
@@ -22,9 +16,6 @@ the content. A *plain* line is one without JSON.
         _add_prefix         if there is text before the object,
         _read_plain_line    if there is no object
       _parse_other_lines    runs otherwise; its `guess` of the format is "logfmt" or "text"
-
-Of the user's `_options`, `format` is None if the format is to be detected, and `records` is the path at which
-a JSON value holds the records. `step_parameters` has the names of the model's steps and of their parameters.
 """
 
 from __future__ import annotations
@@ -172,7 +163,6 @@ class Log(RecordReader):
 
     @property
     def account(self) -> Account:
-        """The guesses, omissions and warnings of the reading so far, for the result."""
         return super().account + Account(warnings=self._warnings)
 
     def _wants_plain_lines(self, line: str) -> bool:

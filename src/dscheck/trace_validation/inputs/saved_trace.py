@@ -4,8 +4,7 @@ Each step of the trace becomes a record that shows everything, as text:
 
     TraceRecord(step=timeout(s1), variables={"s1.term": "1", ...}, in_flight={"RequestVote(term=1) s1->s2"})
 
-`read_trace_record` turns that into a *reading*: the step that the model must take, with the values that all
-variables and the messages in flight must have afterwards.
+Its reading has that step, with the values that all variables and the messages in flight must have afterwards.
 """
 
 from __future__ import annotations
@@ -37,7 +36,6 @@ class TraceRecord(NamedTuple):
     variables: Mapping[str, str]
     in_flight: frozenset[str]
     params: Mapping[str, Any]
-    """The parameters of the model that gave the trace, such as its number of nodes."""
     revision: int | None = None
     """If the model is one of dscheck's catalogue, its numbered version when the trace was saved."""
 
@@ -65,13 +63,12 @@ def list_trace_records(trace: Trace, params: Mapping[str, Any]) -> Iterator[Trac
 def read_trace_record(model: Model, interpreter: Interpreter, record: TraceRecord) -> SavedStep | Start:
     """Return the reading of a record. Variables and parameters that the model lacks are ignored.
 
-    If the trace has other parameters than the model, the result is a `Start`. The caller then creates the
-    model again with those parameters, and follows the log from its beginning.
+    If the trace has other parameters than the model, the result is a `Start`.
     """
     params = {name: value for name, value in record.params.items() if name in model.params}
     if params.items() - model.params.items():
         return Start(**params)
-    # A class of the model may have been renamed since the trace was saved. This replaces its former name.
+    # A class of the model may have been renamed since the trace was saved.
     translate = interpreter.steps.translator.translate_value
     # A path such as `s1.term` names a node's variable, and one such as `votes[s1]` a variable of the model.
     # The second kind gets the prefix `self.`, so that it is not mistaken for a node's variable of that name.

@@ -9,10 +9,6 @@ r"""Reads logs for the visualizer ShiViz, in which each event has a host and a v
 Here an event is two lines: its text, and `HOST CLOCK`. They may also be in the other order. For any other
 layout, the file begins with a header: a regular expression for one event, and optionally on its second line
 one that separates *executions*, which are independent runs.
-
-Each event becomes a *record*: a dict of its fields, with the number of its first line. The `Report` counts
-the lines that belong to no event. A record also has `extras`, such as its execution, which can be looked up
-by name but are not listed among its fields.
 """
 
 from __future__ import annotations
@@ -53,8 +49,8 @@ class ShiVizRecord(LineRecord):
     def add_clock(self, readings: Sequence[Reading], *, is_split: bool) -> list[Reading]:
         """Give the record's clock to those of its readings that have none.
 
-        The *readings* are the steps of the model that the record may stand for. `is_split` says whether the
-        option `each` splits the file into runs. Without it, the clocks of several executions would be mixed.
+        `is_split` says whether the option `each` splits the file into recorded runs. Without it, the clocks
+        of several executions would be mixed.
         """
         if "execution" in self.extras and not is_split:
             option = format_option("each", "execution")

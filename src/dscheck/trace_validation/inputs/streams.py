@@ -1,15 +1,10 @@
-"""Arranges the events of the logs in *streams*: sequences that each have a known order.
-
-An *event* is one record of a log. The search for a run of the model takes the events of a stream in order,
-and decides how the streams interleave.
+"""Arranges the events of the logs in streams. The search decides how these interleave.
 
 * Usually each file is one stream, in the order of its lines. It is read on demand.
 * With the option `order_by`, each file is loaded and sorted by its time stamps.
 * With vector clocks, the events of all files are partitioned into *chains*, in which each event happens
   before the next. The clocks {a: 1}, {b: 1} and {a: 2, b: 1} give two chains, since the first two are
   concurrent.
-
-The entry point is `open_streams`.
 """
 
 from __future__ import annotations
@@ -55,7 +50,6 @@ class Stream:
         return self._events[index - self._offset]
 
     def trim(self, index: int) -> None:
-        """Drop the events before `index`."""
         del self._events[: index - self._offset]
         self._offset = index
 
@@ -177,7 +171,6 @@ def get_clock_sum(event: Event) -> int:
 
 
 def is_before(first: Event, second: Event) -> bool:
-    """Return whether the first event's vector clock is at most the second's."""
     later = second.clock or {}
     return all(count <= later.get(node, 0) for node, count in (first.clock or {}).items())
 

@@ -4,9 +4,6 @@
 
 >>> find_time_field([[{"n": 7, "ts": 1}, {"n": 7, "ts": 3}], [{"n": 7, "ts": 2}]], excluded=())
 'ts'
-
-A *record* is a line of a log, parsed into a mapping of fields. A *path* is a field's name, with dots if it is
-nested, as in `meta.ts`.
 """
 
 from __future__ import annotations

@@ -36,7 +36,6 @@ _DAYS: Final = (
 """The forms of the text before a time of day."""
 _PLAIN_CHARACTERS: Final = str.maketrans("\N{NO-BREAK SPACE}\N{NARROW NO-BREAK SPACE}\N{MINUS SIGN}", "  -")
 _HALF_OF_DAY: Final = r"(?: ?(?P<half>[APap])\.?[Mm]\b\.?)?+"
-"""AM or PM."""
 _TIME_OF_DAY: Final = re.compile(
     r"(?<!\d)(?P<hour>\d\d?)(?P<rest>:\d\d:\d\d)(?:(?:[.,]|:(?=\d{3}\b))(?P<fraction>\d{1,9}))?"
     rf"{_HALF_OF_DAY}(?: \d{{4}}(?= ))?"  # git has the year between the time and the offset

@@ -8,8 +8,7 @@ overlap. Whether UTC is a safe guess therefore depends on the time stamps that h
     14:00:00          12:00:01Z         unclear, since they would overlap in the zone +02:00
     14:00:00          14:00:01+02:00    unclear, since local time is likely, but UTC is possible
 
-Times that are too far apart for any zone to change their order are never unclear. `TimeZones.to_utc` sees
-every time stamp, and `find_conflict` then reports an unclear case.
+Times that are too far apart for any zone to change their order are never unclear.
 """
 
 from __future__ import annotations

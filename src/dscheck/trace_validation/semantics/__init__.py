@@ -1,11 +1,32 @@
-"""One step of trace validation: the successors of a state under a reading, or why it has none.
+"""The successors of a state under one reading, or the reasons why it has none.
 
-A *reading* is one possible meaning of a log's record: a step, and logged values. `interpreter` is the entry
-point. It finds the steps that the reading may mean (`candidates`, `steps`, `arguments`), and runs each
-(`step_runner`, `execution`, `network`). Its `comparison` with the log covers the variables (`facts`,
-`matching`) and the sent messages (`sends`). Then it checks the `invariants`. `mismatch` explains a failure to
-the `observer`, and `guesses` counts what the log left open.
+    interpreter.py    the entry point
+    state.py          stores states so that a step costs only what it touches
+    large_values.py   does the same within a list, set or dict
+    candidates.py     finds the steps that a reading may mean
+    steps.py          looks up steps by name, arguments and message
+    arguments.py      finds the values that a logged argument may mean
+    step_runner.py    runs a step for each combination of its choices
+    execution.py      the method run, which reads and writes a state
+    network.py        the messages in flight
+    comparison.py     compares the new state with the log
+    facts.py          reads the variable that a fact names
+    matching.py       compares a model's value with a logged one
+    sends.py          compares the sent messages
+    invariants.py     checks the model's properties
+    mismatch.py       explains a failure
+    observer.py       collects these explanations
+    guesses.py        counts what the log left open
+    scans.py          warns of methods that make a long log slow
 
-`state` and `large_values` store states so that a step costs only what it touches. `scans` warns of slow
-methods.
+Terms:
+
+    cell         a key of a state: a variable's `Place` or `Collection`, a message's `Envelope`, or
+                 other data of the network. execution.py lists their values.
+    base, delta  the search has several states at a time. They share a base, and each has a delta with
+                 the cells in which it differs.
+    fixed step   one that needs no particular message: an action, a fault of nodes, or a batch handler
+    actor        the node that takes a step, if there is one
+
+In a reading, `...` stands for any value, and a callable for the values that satisfy it.
 """

@@ -7,13 +7,7 @@
     int                     "41"       41
     int                     nothing    LogError, because they cannot all be tried
 
-So for a finite type the argument is looked up among its *members*, the type's values, and for any other it is
-converted. The entry point is `Parameter.find`.
-
-The logged arguments come from the *mapping*, the user's function that interprets a record of the log. `...`
-is an argument that the log does not give, and a callable is a predicate that the value must satisfy.
-`matches(member, logged)` tests whether a logged value describes a member; the text that a trace prints for
-the member does. The `Layout` has the model's nodes and domains, from which `universe` lists a type's members.
+So for a finite type the argument is looked up among the type's members, and for any other it is converted.
 """
 
 from __future__ import annotations
@@ -120,7 +114,7 @@ def _read_value(annotation: Any, logged: Any, layout: Layout) -> list[Any]:
         return [number for number in _read_int(logged) if number in annotation]
     if (members := universe(annotation, layout)) is not None:
         return [member for member in members if matches(member, logged)]
-    annotation = unwrap(annotation)  # removes NewType, Annotated and aliases
+    annotation = unwrap(annotation)
     if get_origin(annotation) in (Union, UnionType):
         values = [value for part in get_args(annotation) for value in _read_value(part, logged, layout)]
         # Prefer a value that needs no conversion: for `int | str`, "41" stays a string.

@@ -1,10 +1,9 @@
-"""Lists the steps that a reading, one possible meaning of a log's record, may stand for in a state.
+"""Lists the steps that a reading may stand for in a state.
 
     Reading("timeout")                    timeout(s1), timeout(s2), timeout(s3)
     Reading(receives={"type": "Vote"})    a step of the handler for each `Vote` that can be delivered
 
-A *fixed* step, such as an action, needs no particular message. Any other step receives, loses or duplicates
-the message that is its last argument. A *pattern* is a dict with some fields of that message. If the model
+A step that is not fixed receives, loses or duplicates the message that is its last argument. If the model
 allows duplicates, a receipt may *repeat* a message that was delivered earlier.
 """
 
@@ -61,7 +60,6 @@ class StepFinder:
         """Set when a repeat was thus left untried. The search clears it."""
 
     def find_steps(self, state: State, reading: Reading, node: Node | None) -> Collection[Instance]:
-        """Return the steps of the model that a reading may mean."""
         action, steps = reading.action, self._steps
         name = None if action is None else get_step_name(action)
         if name is not None and name not in steps.names and isinstance(reading, SavedStep):

@@ -1,12 +1,8 @@
 """Compares a state of the model with what a record shows: its facts, and the messages that were sent.
 
-    the record                   the comparison
-    after={"term": 2}            `matches_facts`: the node's `term` must be 2
-    sends=[{"type": "Vote"}]     `match_sends`: the node must have an unshown `Vote`
-
-A *fact* is a logged value of a variable. A message is *unshown* if the model has sent it, and the log has not
-mentioned it yet. Each state keeps the unshown messages of each node's last step, because a send may be logged
-in a later record than its step. A *table* is a dict variable with fixed keys.
+the record                   the comparison
+after={"term": 2}            `matches_facts`: the node's `term` must be 2
+sends=[{"type": "Vote"}]     `match_sends`: the node must have an unshown `Vote`
 """
 
 from __future__ import annotations

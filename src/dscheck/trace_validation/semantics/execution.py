@@ -1,30 +1,24 @@
 """Runs a model's methods on one state of trace validation.
 
-Trace validation (`follow`) searches for steps of a model that explain a log. The search has several candidate
-states at a time. They share a *base*, and each has a *delta* with the values in which it differs.
-
-A *run* is one execution of one method in one state. The model's variables, `choose` and `send` all call the
-current `Run`. `Execution` is the run of a step, and `Inspection` the read-only run of a property. For
-`self.term += 1`, the model calls `read(term)` and then `write(term, 3)`, which leaves:
+`Execution` is the method run of a step, and `Inspection` the read-only one of a property. For `self.term +=
+1`, the model calls `read(term)` and then `write(term, 3)`, which leaves:
 
     run.delta    {term: 3}    the new state, as its difference from the base
     run.old      {term: 2}    to see what has changed, and for the trace
 
-The keys of these dicts are *cells*:
+The keys of these dicts are cells:
 
     for                 the cell is                     its value is
     a plain variable    a `Place`                       the variable's value
     a list              a `Place`                       `Items`, or `LongItems` (in chunks) if it is long
     a set               a `Collection`, `empty` None    the set of its members' places
     a dict              a `Collection` with `empty`     `Entries`, an immutable map from keys to entries
-    a message           its *envelope* in `Network`     a count for its copies in flight; 0 if never sent
+    a message           its `Envelope`                  a count for its copies in flight; 0 if never sent
 
-One member of a set or entry of a dict has a `Place` too, but that place is no cell. Its `within` is the
-collection, and its `key` is the element or the dict's key. The function `key` is something else: it gives a
-value's identity, which unlike `==` distinguishes 1 from True.
+One member of a set or entry of a dict has a `Place` too, but that place is no cell.
 
-The model checker caches the result of each run, to reuse it in other states. Along a log, values such as
-counters keep growing, so a result would hardly ever apply again. These runs are therefore not cached.
+These runs record no footprint. Along a log, values such as counters keep growing, so a footprint would hardly
+ever apply again.
 """
 
 from __future__ import annotations
@@ -73,16 +67,14 @@ class Context(NamedTuple):
 
     model: Model
     base: Base
-    """The values that all current states share."""
     network: Network
     monitored: Sequence[MonitoredProperty]
-    """The properties, such as `@linearizable`, that keep a state of their own in a cell."""
+    """The properties, such as `@linearizable`, whose monitors have a cell."""
     variable_cells: Sequence[Cell]
     """The cells of the variables and of the monitored properties, in the order in which traces list them."""
     order: OrderRecord
     """Whether states that differ only in the order of a dict's keys are merged."""
     scans: Scans
-    """Counts the members that each method lists, to report methods that make a long log slow."""
 
     @classmethod
     def create(cls, model: Model, properties: Iterable[str], *, compares_order: bool = False) -> Context:
@@ -123,10 +115,10 @@ class NoSuchOption(Disabled):
 class Execution(Run):
     """One run of a method. It writes into `delta`, which the caller must have copied.
 
-    A *pick* is the index of the option that a `choose` call returns. `choices` has the values that the log
-    shows for these calls: a sequence by position, or a mapping by name, where `x = choose(...)` has the name
-    `x`. If several options match the log, the caller makes a run for each. Suppose that a method calls
-    `choose("ab")` and then `choose("xyz")`, and that the log shows neither result:
+    `choices` has the values that the log shows for the calls of `choose`: a sequence by position, or a
+    mapping by name, where `x = choose(...)` has the name `x`. If several options match the log, the caller
+    makes a run for each. Suppose that a method calls `choose("ab")` and then `choose("xyz")`, and that the
+    log shows neither result:
 
         given `picks`    `self.picks` afterwards    `untried`
         ()               [0, 0]                     [((), [1]), ((0,), [1, 2])]
@@ -183,7 +175,6 @@ class Execution(Run):
         """For each new choice: the picks before it, and its other allowed options."""
         self.sent: list[Message] = []
         self.recorded: list[Event] = []
-        """The invocations and returns of client operations, for properties such as `@linearizable`."""
 
     # -- cells
 
@@ -227,11 +218,7 @@ class Execution(Run):
                 self.set(place.within, toggle_member(members, place))
 
     def view(self, place: Place, name: Hashable, function: Callable[[Any], Hashable]) -> Any:
-        """Return `function` of a list's content, such as its length.
-
-        A long list computes that from its chunks, without joining them. `name` identifies the function for
-        the model checker's cache, and is not needed here or in `operate`.
-        """
+        """Return `function` of a list's content. A long list computes that without joining its chunks."""
         value = self.read(place)
         return value.evaluate(_get_call(function)) if type(value) is LongItems else function(value)
 
@@ -255,10 +242,7 @@ class Execution(Run):
         return len(self.read(collection))
 
     def members(self, collection: Collection) -> Iterator[Any]:
-        """Return the keys of a dict in their order, or the members of a set in canonical order.
-
-        A set's `universe` lists all its possible members in that order. It is None if they are unlimited.
-        """
+        """Return the keys of a dict in their order, or the members of a set in canonical order."""
         self._context.scans.count(self.method, collection, self.size(collection))
         if collection.empty is not None:
             return (name for name, _ in self.read(collection).items())
@@ -322,8 +306,6 @@ class Execution(Run):
         if self.reads is not None:
             self.reads.add(type(message))
         self._context.network.was_inspected = True  # the model's own code depends on what is in flight
-        # A table has the envelopes of one class of messages, for all states. An envelope's count says whether
-        # the message is in flight in this state.
         table = self._context.network.tables.get(type(message))
         envelope = table and table.envelopes.get(key(message))
         return bool(envelope and self._context.network.count(self, envelope))
@@ -379,7 +361,6 @@ def _get_call(function: Any) -> MethodCall:
 
 
 def _list_allowed(options: Sequence[Any], logged: Any) -> Sequence[int]:
-    """Return the indexes of the options that match a logged value."""
     if logged is ...:
         return range(len(options))
     if type(options) is range and type(logged) is int:

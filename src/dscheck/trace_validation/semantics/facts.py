@@ -1,6 +1,6 @@
 """Reads the variables that a log names from any state of the model.
 
-A *fact* is a logged value, such as `after={"len(log)": 3}`. Its *path* is one of these forms:
+The variable path of a fact has one of these forms:
 
     term             a variable or Python property of the step's node, or else of the model
     s1.term          that of a given node; `self.term` is the model's
@@ -8,18 +8,12 @@ A *fact* is a logged value, such as `after={"len(log)": 3}`. Its *path* is one o
     len(log)         a length
     in_flight, up, partition
 
-`Variables.find` parses a path once, and returns an `Accessor`. Its `read(delta)` gives the value in a state.
-A state is passed as its `delta`: the *cells* (stored variables) in which it differs from a shared base.
+`Variables.find` parses a path once, and returns an `Accessor`, whose `read(delta)` gives the value in a
+state.
 
-The class of a variable's declaration says how it is stored:
-
-* Exactly `Variable`, and no subclass: a plain value, which its cell holds as it is.
-* A list, set or dict: one cell, in a form that `decode` converts to a plain value. A dict is stored as
-  `Entries`, and a long list as `LongItems`.
-* A *table*, which is a dict with fixed keys: one cell for each key.
-
-`in_flight` is the set of messages in the network, `up` says whether a node has not crashed, and `partition`
-is the current partition of the network. The model's `layout` has its nodes and the cells of all variables.
+The class of a variable's declaration says how it is stored. With exactly `Variable`, its cell holds the value
+as it is. A list, set or dict has one cell, in a form that `decode` converts. A table has one cell for each
+key.
 """
 
 from __future__ import annotations
@@ -71,8 +65,6 @@ _MAX_CACHED: Final = 10_000
 
 
 class Accessor(NamedTuple):
-    """Reads one expression from any state."""
-
     text: str
     """The path for messages, with its node."""
     owner: Any
@@ -98,8 +90,6 @@ def _read_item(whole: Accessor, logged: str, delta: Cells) -> Any:
 
 
 class Variables:
-    """The accessors of one model."""
-
     def __init__(self, context: Context) -> None:
         self._context, self._layout = context, context.model.layout
         self.nodes = {node.name: node for node in self._layout.nodes}
@@ -218,8 +208,7 @@ class Variables:
 
     def _get_cell(self, owner: Any, variable: Variable, table_key: Any) -> Cell:
         """Return the cell of a variable, or of the entry `table_key` of a table."""
-        # A table's `entries` is the declaration of its values. The cell of a set or dict is called a
-        # collection, and any other cell a place.
+        # A table's `entries` is the declaration of its values.
         has_members = isinstance(getattr(variable, "entries", variable), SetVariable | DictVariable)
         find = self._layout.collection if has_members else self._layout.place
         return find(owner, variable.name, table_key)
@@ -242,7 +231,6 @@ class Variables:
     def _evaluate(self, owner: Any, name: str, delta: Cells) -> Any:
         """Return the value of a Python property."""
 
-        # An `Inspection` is a read-only run, through which the model's code sees this state.
         with running(Inspection(self._context, delta, name)):
             value = getattr(owner, name)
             # A counter or a proxy refers to the state, so take a copy that is valid after the run.

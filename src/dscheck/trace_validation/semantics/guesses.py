@@ -1,7 +1,7 @@
-"""Counts the guesses of a run: what it assumes, although the log does not show it.
+"""Counts the guesses of a behaviour.
 
 If a record says `put` without its key, the search tries every key, and takes one that fits. A guess can hide
-a bug, so each state counts those of its run, and the result reports them:
+a bug, so each state counts those on the way to it, and the result reports them:
 
 >>> guesses = add_guess({}, GuessKind.GUESSED_ARGUMENTS, "key of put")
 >>> describe_guesses(add_guess(guesses, GuessKind.HIDDEN_STEPS, "expire", count=2))
@@ -29,22 +29,19 @@ class GuessKind(Enum):
     GUESSED_MESSAGES = "received message", "guessed"
     """The record does not determine which message the step received."""
     CHOSEN_READINGS = "record", "with alternative readings"
-    """The record may stand for one of several steps, which are its *readings*."""
+    """The record has several readings."""
     INTERLEAVED_EVENTS = "event", "in a guessed order"
     """Another record with the same time stamp could have come next."""
     REORDERED_EVENTS = "event", "moved before an earlier time stamp"
     """A record was taken before another that has an earlier time stamp."""
     HIDDEN_STEPS = "hidden step", "inserted"
-    """The run has a step that the log does not show."""
     DUPLICATED_MESSAGES = "message", "duplicated"
-    """A message was delivered again."""
     SKIPPED_MESSAGES = "message", "skipped as lost"
     """Messages were dropped from a FIFO channel, so that a later one could be received."""
     UNMERGED_MESSAGES = "message", "not merged with an equal one in flight"
     """Two equal messages were both kept, although a network that is a set would merge them."""
     UNSHOWN_ENTRIES = "table value", "not shown"
-    """The log omits some entries of a table (a dict with fixed keys), so they were not compared.
-    """
+    """The log omits some entries of a table, so they were not compared."""
 
 
 GuessCounts = Mapping[tuple[GuessKind, str], int]

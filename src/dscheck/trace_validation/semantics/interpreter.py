@@ -1,7 +1,6 @@
 """The successors of a state under a reading, or the reasons why it has none.
 
-A *reading* is one possible meaning of a log's record: a step, and *facts*, which are logged values of
-variables. For `Reading("timeout", after={"term": 2})`, `Interpreter.apply` does this:
+For `Reading("timeout", after={"term": 2})`, `Interpreter.apply` does this:
 
 1. `StepFinder` lists the steps that it may mean: `timeout(s1)`, `timeout(s2)` and `timeout(s3)`.
 2. `StepRunner` runs each, once for every combination of its choices, and drops the disabled runs.
@@ -10,10 +9,6 @@ variables. For `Reading("timeout", after={"term": 2})`, `Interpreter.apply` does
 
 Each run that remains is a successor. What the log left open, here the node, is counted in its `guesses`. The
 reasons why the other runs fail go to the `Observer`.
-
-A state's `delta` has the variables and messages in which it differs from a base that all states share. Its
-`path` lists the *moves*, steps and assignments from the log, that led to it. A *hidden* step is one that the
-search inserts between records. A *fixed* step, such as an action, needs no particular message.
 """
 
 from __future__ import annotations
@@ -77,15 +72,10 @@ class Interpreter:
         counts_copies: bool,
         sends_are_inline: bool,
     ) -> None:
-        """Prepare to apply readings.
+        """`poll` is called before each run of a step.
 
-        Args:
-            context: The model, its network and the shared base of the states.
-            properties: The names of the properties to check.
-            poll: Called before each run of a step.
-            complete_sends: Whether the log must show every sent message before its sender's next step.
-            counts_copies: Whether equal messages stay apart, although the model's network would merge them.
-            sends_are_inline: Whether the record of a step must itself show all messages that the step sends.
+        With `complete_sends`, the log must show every sent message before its sender's next step. The other
+        two flags are those of `Request`.
         """
         self.context, self._complete_sends = context, complete_sends
         self._counts_copies, self._sends_are_inline = counts_copies, sends_are_inline
@@ -131,7 +121,6 @@ class Interpreter:
         return states
 
     def apply(self, state: State, reading: Reading, where: Location) -> list[State]:
-        """Return the states that a reading can lead to."""
         self.observer.where = where
         if self._complete_sends and isinstance(reading, SavedStep):
             # A saved step lists no sends, so `complete_sends` must not demand them before or after it.
@@ -139,7 +128,6 @@ class Interpreter:
             return [forget_sends(self.context, after) for after in successors]
         if reading.previous is None:
             return self._apply_one(state, reading, where)
-        # The record stands for several steps in a row, and `previous` has the earlier ones.
         starts = self.apply(state, reading.previous, where)
         return [after for start in starts for after in self._apply_one(start, reading, where)]
 
@@ -158,8 +146,7 @@ class Interpreter:
         """Apply a reading, without the `previous` ones that it is chained to.
 
         A fact such as `term` names a variable of the reading's node. If the reading has no node, the fact is
-        about the *actor*, the node that takes the step. The facts from `before` are then compared separately
-        for each candidate step.
+        about the actor. The facts from `before` are then compared separately for each candidate step.
         """
         self.observer.reading, self.observer.step = reading, None
         node = None if reading.node is None else self.variables.get_node(reading.node)
@@ -259,9 +246,8 @@ class Interpreter:
     ) -> Iterator[State]:
         """Yield the successors by one step that agree with the reading, whose facts are about `owner`.
 
-        A message is *unshown* if the model has sent it, and the log has not mentioned it yet. With
-        `complete_sends`, suppose that `timeout(s1)` sends requests to s2 and s3, and that its record shows
-        only the first:
+        With `complete_sends`, suppose that `timeout(s1)` sends requests to s2 and s3, and that its record
+        shows only the first:
 
         1. `has_shown_sends` requires that nothing is unshown from the previous step of s1.
         2. `note_sends` makes both requests unshown, and `match_sends` removes the one to s2.
@@ -312,8 +298,7 @@ class Interpreter:
             guesses = add_guess(guesses, GuessKind.HIDDEN_STEPS, step.name)
         elif run.picks and run.has_guessed:
             guesses = add_guess(guesses, GuessKind.GUESSED_CHOICES, step.name)
-        # `run.skipped` counts the messages that a receipt passed over on a FIFO channel, as lost. It is None
-        # if the step repeated a delivery. That is a guess, unless the step is the fault `duplicate` itself.
+        # A repeated delivery is a guess, unless the step is the fault `duplicate` itself.
         if run.skipped is None and step.kind != "fault":
             guesses = add_guess(guesses, GuessKind.DUPLICATED_MESSAGES, type(step.args[-1]).__name__)
         elif run.skipped:
@@ -339,7 +324,7 @@ class Interpreter:
 
 
 def _list_changed(run: Execution) -> list[Any]:
-    """Return the cells that a run may have changed. `run.old` has the previous value of each written cell.
+    """Return the cells that a run may have changed.
 
     Only None, bools, ints and strings (`ATOMS`) are compared by value. Any other new object is a change.
     """

@@ -4,21 +4,11 @@ An invariant that held before a step still holds if the step changed nothing tha
 >= 0` is evaluated after a step that changes `stock`, and not after one that changes only `orders`. Step
 properties are evaluated for every step.
 
-A state is passed as its `delta`: the *cells* (variables and messages) in which it differs from a shared base.
-An `Instance` is a property with values for its parameters.
+All candidate behaviours of a log use one `Invariants`. What an invariant reads may depend on the state, so
+its reads are collected over all evaluations and never forgotten. They thus include what it read in the state
+before any step.
 
-`memoize_derived_sets` saves more work: it caches the sets that a model's Python properties compute.
-
-A log may fit several runs of the model, and all of them use one `Invariants`. The caller passes each initial
-state to `check_start`, and each later change to `check_change`. What an invariant reads may depend on the
-state, so its reads are collected over all evaluations and never forgotten. They thus include what it read in
-the state before any step.
-
-An `Inspection` is a read-only evaluation in one state. Within `running(...)`, the model's variables get their
-values from it. If its `reads` is a set, it adds each variable and each class of messages that is read.
-
-"Property" has two meanings here. `Invariants` is about the model's safety properties, and `_MemoizedProperty`
-about Python's `@property`.
+`memoize_derived_sets` saves more work: it caches the sets that a model's Python `@property` methods compute.
 """
 
 from __future__ import annotations
@@ -52,15 +42,11 @@ SELECTABLE_KINDS: Final = (*CHECKED_KINDS, "lemma", "sequentially_consistent")
 
 
 class Invariants:
-    """The selected safety properties of a model."""
-
     def __init__(self, context: Context, names: Collection[str]) -> None:
         self._context = context
         selected = list(predicate_instances(context.model, names))
         self._of_steps = [instance for instance in selected if instance.kind == "every_step"]
         self._of_states = [instance for instance in selected if instance.kind != "every_step"]
-        # Linearizability and sequential consistency of the model's client operations (the MONITORED kinds)
-        # are checked like invariants.
         self._of_states += monitor_instances(context.monitored)
         self._readers: defaultdict[Cell, set[int]] = defaultdict(set)
         """By variable or message class, the invariants that have read it, as indexes in `_of_states`."""
@@ -79,7 +65,7 @@ class Invariants:
         """
         affected: set[int] = set()
         for cell in changed:
-            # The cell of a message in flight is an `Envelope`. Reads of messages are noted by their class.
+            # Reads of messages are noted by their class.
             if readers := self._readers.get(type(cell.message) if type(cell) is Envelope else cell):
                 affected |= readers
         if affected and (violated := self._check_state(sorted(affected), after)):

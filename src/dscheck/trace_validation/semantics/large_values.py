@@ -12,13 +12,7 @@ step that changes one item copies only one part, and the table of parts:
 >>> dict(before.items()), after.get("b")
 ({'a': (1,)}, (2,))
 
-The *entry* of a dict's key is a tuple with its value, or `ABSENT`, which is 0. A set's members are stored as
-their `Place`s, the objects by which the model identifies them.
-
-`Items` is the base class for the immutable content of a list. Two of them are equal if their `_key` is, which
-is built from the `key` of each item: a hashable identity that, unlike `==`, distinguishes 1 from True. A
-`MethodCall` is a call such as `append(5)` on a `builtin_class`, list or deque. Its own `evaluate` and
-`perform` run the built-in method on a full copy, and are the fallback here.
+The entry of a dict's key is a tuple with its value, or `ABSENT`. A set's members are stored as their places.
 
 Equal lists that are split differently do not compare equal. That is sound: it only keeps two equal states
 from being merged.
@@ -45,8 +39,6 @@ evenly, and a hash modulo each gives independent coordinates."""
 
 
 class _Chunk(Items):
-    """A part of a long list."""
-
     @cached_property
     def token(self) -> Hashable:
         """The hashable identity of its items, in a frozenset because that caches its hash."""
@@ -251,7 +243,6 @@ class Entries:
 
     @property
     def has_literal_keys(self) -> bool:
-        """Whether `is_literal` is true of all keys."""
         return not self._nonliteral_count
 
     def __len__(self) -> int:
@@ -268,7 +259,6 @@ class Entries:
         return listed
 
     def items(self) -> list[tuple[Any, Any]]:
-        """Return the keys and entries, in the order of insertion."""
         return list(self.to_dict().items())
 
     def _find(self, name: Hashable) -> tuple[int, Any, Any] | None:

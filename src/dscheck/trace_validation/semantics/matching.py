@@ -6,25 +6,14 @@ number:
 >>> matches(frozenset({1, 2}), [2, 1]), matches(3, "3"), matches(1, True)
 (True, True, False)
 
-The user's *mapping*, a function that translates the log's records, may also give `...` for any value, or a
-predicate:
+A mapping may also give `...` for any value, or a predicate:
 
 >>> matches((1, 5), [..., lambda number: number > 4])
 True
 
-A node or a member of an enum matches its name. A message or record matches a *pattern*, a dict with some of
-its fields, such as `{"type": "Vote", "term": 2}`. The entry point is `matches`.
-
-The model's containers arrive in these forms:
-
-* The log must list all entries of a dict.
-* `TableEntries` is a *table*, a variable with one entry for each of some fixed keys, such as the nodes. The
-  log may list only some entries.
-* A `Packed` is the stored form of any other object with containers.
-* `Entries` and `LongItems` are compact forms of a dict variable and of a long list.
-
-A *trace* is dscheck's own text for a run, and a *story* is a run that the user has written by hand. Both may
-take the place of a log. `key(value)` is a form of a value for comparisons, in which 1 and True differ.
+A node or a member of an enum matches its name, and a message or record matches a pattern. The log must list
+all entries of a dict, but may list only some of a table. A value also matches the text that a trace prints
+for it.
 """
 
 from __future__ import annotations
@@ -283,8 +272,7 @@ def _find_key(container: Mapping[Any, Any], logged: Any, *, has_literal_keys: bo
 def list_keys(entries: Entries, logged: str) -> list[Any]:
     """Return the keys of a dict variable that a text may mean. Literal keys need no search.
 
-    `entries.get` tests for presence, even of the value 0: it returns the value in a tuple of one item, which
-    is true, or else a false marker.
+    A present entry is true even if its value is 0, because it is a tuple.
     """
     if entries.has_literal_keys or entries.get(logged):
         return [name for name in (logged, parse_key(logged)) if entries.get(name)]

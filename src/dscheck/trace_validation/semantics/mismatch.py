@@ -1,4 +1,4 @@
-"""Explains why a reading (a step and values that a log's record stands for) does not fit a state.
+"""Explains why a reading does not fit a state.
 
 Each `explain_` function covers one way to fail:
 
@@ -9,15 +9,6 @@ Each `explain_` function covers one way to fail:
 
 A record may fail in many states and under several readings. The `Mismatch` with the highest `rank` is
 reported, because the attempt that got furthest is probably the intended one.
-
-Terms:
-
-* A *fact* is a value that the log gives for a variable. An `Accessor` reads that variable from a state.
-* A *cell* is a stored variable, or one entry of a dict. A whole set or dict is a `Collection`, and any other
-  variable is a `Place`. So is an entry, whose `within` is its dict. `MISSING` stands for an absent entry.
-* A *step* (`Instance`) is a method with its arguments, and a *run* (`Execution`) is one attempt to execute
-  it. `run.reads` has the variables that it read, and `run.entries_read` the entries, as well as the dicts
-  that it counted or listed. `run.old` has the earlier values of what it wrote.
 """
 
 from __future__ import annotations

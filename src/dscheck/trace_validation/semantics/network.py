@@ -1,7 +1,7 @@
 """The messages in flight along a log, indexed by the fields that the log shows.
 
-Each distinct message has one `Envelope`. A state maps *cells* to values, and an envelope is the cell for the
-number of its copies. If the model allows duplicates:
+Each distinct message has one `Envelope`, which is the cell for the number of its copies. If the model allows
+duplicates:
 
     event                the envelope's cell    can it be received?
     (never sent)         0                      no
@@ -12,14 +12,8 @@ The rules are those of the model's `NetworkKind`, except that a log need not sho
 steps of their own. A lost message is simply never delivered; on a FIFO channel, later messages may skip it if
 the model allows losses. If the model allows duplicates, a delivered message can be delivered again.
 
-A log names a received message by a *pattern*, such as `{"type": "Vote", "src": "s2"}`. `Network.find` looks
-that up in a hash index, because a long log leaves many messages behind.
-
-A `NetworkKind` has three flags:
-
-* `is_ordered`: each (source, destination) pair is a FIFO channel. A further cell holds its queue.
-* `counts_copies`: sending a message that is in flight adds a copy. Otherwise the two *merge* into one.
-* `removes_delivered`: a delivery removes the message. Otherwise it stays, and can be received at any time.
+The pattern of a received message is looked up in a hash index, because a long log leaves many messages
+behind.
 """
 
 from __future__ import annotations
@@ -176,7 +170,6 @@ class Network:
         return table.intern(seal(message))
 
     def put(self, store: Store, message: Message) -> None:
-        """Send a message."""
         envelope = self.intern(message)
         held = store.get(envelope)
         if self.kind.is_ordered:
@@ -207,7 +200,6 @@ class Network:
         store.set(envelope, (store.get(envelope) - _COPY) | flag)
 
     def count(self, store: Store, envelope: Envelope) -> int:
-        """Return the number of copies in flight."""
         return count_copies(store.get(envelope))
 
     def list_in_flight(self, store: Store) -> list[Message]:
@@ -250,9 +242,8 @@ class Network:
     def release(self, base: Cells, cells: Cells) -> None:
         """Forget the messages that are gone, so that a long log does not fill the memory.
 
-        `base` holds the cells that all candidate states of the search share, and `cells` are those that were
-        just written to it. Call this only if a single state is left, since another might still have the
-        message.
+        `cells` are those that were just written to `base`. Call this only if a single state is left, since
+        another might still have the message.
         """
         for cell, value in cells.items():
             if type(cell) is Envelope and not value:

@@ -81,7 +81,7 @@ class Observer:
     def note_owners(self, run: Execution) -> None:
         """Record the owners of the variables that a run accessed.
 
-        The counters of the remaining faults (`budgets`) are left out: along a log, they never run out.
+        Fault budgets are left out: along a log, they never run out.
         """
         if self.dependencies is not None:
             budgets = self._context.model.layout.budgets.values()

@@ -17,8 +17,6 @@ _MIN_TOTAL: Final = 200_000
 
 
 class Scans:
-    """Counts the entries that each method has listed."""
-
     def __init__(self) -> None:
         self._totals: Counter[tuple[str, Collection]] = Counter()
         self._sizes: dict[Collection, int] = {}
@@ -26,7 +24,6 @@ class Scans:
         """Whether a method has listed several keys of a dict, and so may depend on their order."""
 
     def count(self, method: str, collection: Collection, size: int) -> None:
-        """Note that a method iterates over a dict or set of this size."""
         if size >= _MIN_SIZE:
             self._totals[method, collection] += size
             self._sizes[collection] = size

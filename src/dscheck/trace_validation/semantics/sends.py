@@ -1,20 +1,15 @@
 """Matches the messages that a log says were sent with those that the model has sent.
 
-A log may show a send in a later record than its step. So each node has a list of *unshown* messages: those of
-its last step that the log has not mentioned yet.
+A log may show a send in a later record than its step. So each node has a list of the unshown messages of its
+last step.
 
     record                                    unshown messages of s1
     s1 times out                              RequestVote to s2, RequestVote to s3    (`note_sends`)
     s1 sends a RequestVote to s2              RequestVote to s3                       (`show_send`)
     s1 sends a RequestVote to s2              a mismatch                              (`explain_unsent`)
 
-The lists depend on the run, so they are stored in the state, beside the variables. A state maps *cells*,
-the keys of its parts, to values. `delta` has the cells in which a state differs from `context.base`, which
-all states share. An `Execution` is one run of a method: it reads cells with `get`, writes to its `delta`, and
-lists its messages in `sent`. Some functions create one only to read cells.
-
-The *actor* is the node that takes a step, or None for a step without a node. A message belongs to its `src`,
-or else to the actor. A `pattern` has the logged fields of a message, and matches if they are all equal.
+The lists depend on the behaviour, so they are cells of the state. A message belongs to its `src`, or else to
+the actor.
 """
 
 from __future__ import annotations
@@ -80,9 +75,6 @@ def show_send(context: Context, delta: Cells, pattern: Facts, senders: Sequence[
 
 
 def explain_unsent(subject: str, pattern: Facts, unshown: Sequence[Message]) -> Mismatch:
-    """Describe a logged message that a step does not send. `subject` begins the sentence.
-
-    `Stage.SENDS` records that the match failed at the step's messages.
-    """
+    """Describe a logged message that a step does not send. `subject` begins the sentence."""
     text = f"{subject} sends no {describe(pattern)}" + ("" if unshown else ", and nothing else")
     return replace(explain_missing_message(pattern, unshown, text), stage=Stage.SENDS)

@@ -10,14 +10,7 @@ and each has a `delta` with the rest. `Base.absorb` moves what they all agree on
 >>> base.cells, [state.delta for state in states]
 ({'term': 2, 'vote': 0}, [{'vote': 1}, {'vote': 2}])
 
-The keys are called *cells*. A real cell is not a string, but the `Place` of a variable, the `Collection` of a
-set or dict, or a part of the network. A cell that is not stored holds 0. `decode` converts a stored value to
-a plain one.
-
-Each state also has a `Path`: the moves that led to it, of which only the last few are kept for the report.
-
-A `Place` is a variable with a single value, or one entry or member. An `Instance` is a step of the model with
-its arguments. `Entries` is an immutable dict, whose `replace` returns a changed copy.
+A cell that is not stored holds 0.
 
 The search for a run that matches the log may backtrack. It calls `Base.mark` at a point to which it may
 return, and `absorb` as it advances. `undo` restores the base of that point, so that the deltas which the
@@ -67,18 +60,13 @@ class Move:
     where: Location
     """The line of the log that it belongs to, or that it comes before."""
     is_hidden: bool
-    """Whether the search inserted it, although the log does not show it."""
     old: Cells
     """The previous value of each cell that it wrote."""
     picks: Sequence[int] = ()
-    """For each `choose` call, the index of the option that it returned."""
     chosen: Sequence[Any] = ()
-    """Those options."""
     copies: Cells = field(default_factory=dict)
-    """The new value of each message's cell that it wrote. Such a cell counts the message's copies in flight.
-    """
+    """The new value of each `Envelope` that it wrote."""
     recorded: Sequence[Event] = ()
-    """The invocations and returns that it recorded for properties such as `@linearizable`."""
     changed: Sequence[Cell] = ()
     """The written cells whose values may differ from the old ones."""
     entries: Sequence[Place] = ()
@@ -103,7 +91,7 @@ class Write:
 
 @dataclass(slots=True)
 class Path:
-    """The moves that led to a state, as a linked list from the last one."""
+    """The moves that led to a state, as a linked list from the last one. Old links may have been cut off."""
 
     move: Move
     parent: Path | None
@@ -158,7 +146,6 @@ class State:
     delta: Cells
     path: Path | None = None
     guesses: GuessCounts = field(default_factory=dict)
-    """How often its run has assumed something that the log does not show, by kind and subject."""
 
     def copy(self) -> State:
         """Return the same state, whose guesses can be replaced. The delta is shared."""
@@ -171,8 +158,6 @@ def is_variable(cell: Cell) -> bool:
 
 def decode(cell: Cell, value: Any) -> Any:
     """Return the value of a variable's cell as a plain value, a frozenset, a list or a dict."""
-    # `empty` is None only for a set. A dict is stored as its entries, a set as the places of its members, and
-    # a list as `Items`.
     if isinstance(cell, Collection) and cell.empty is not None:
         return join_entries(cell, value.items())
     if isinstance(cell, Collection):

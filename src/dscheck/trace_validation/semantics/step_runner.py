@@ -1,8 +1,7 @@
 """Runs a step in a state, once for each combination of its choices that the log allows.
 
-A *pick* is the index of the option that a `choose` call takes. A run follows the picks that it is given.
-After those, it takes the first allowed option of each call, and notes the others in `run.untried`. With two
-calls of two options each:
+A run follows the picks that it is given. After those, it takes the first allowed option of each call, and
+notes the others in `run.untried`. With two calls of two options each:
 
     given picks    the run takes    left to try
     ()             (0, 0)           (1,) and (0, 1)

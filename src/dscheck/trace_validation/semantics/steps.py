@@ -1,26 +1,14 @@
 """Finds the steps of a model that a log's record may mean.
 
-A step is an `Instance`: an action, handler or fault with values for all its arguments. Its *label* is how
-traces print it, such as `timeout(s1)`. A record may give only a part of that:
+A record may give only a part of a step's label:
 
     steps.select("timeout", (), None)           timeout(s1), timeout(s2), timeout(s3)
     steps.select("timeout", ["s2"], None)       timeout(s2)
     steps.list_deliveries(state, None, classes, {"type": "Vote", "dst": "s1"})
                                                 a step for each such message that can be delivered
 
-Actions and the faults of nodes are *fixed*: they do not depend on the state. Deliveries depend on the
-messages in flight, which the record describes by a *pattern*: a dict with some fields.
-
 A real system does not keep to a model's limits on the search. So `@bound` does not apply here, and a declared
 fault may happen any number of times.
-
-* A *handler* is a method that receives a message. A *batch* handler (`takes_several`) receives several at
-  once. It has one step for each node, which chooses the messages itself, so it counts as fixed.
-* A *budget* is a variable that counts the remaining faults of one kind. `model.layout` has the budgets and
-  the nodes, and its `partition` is the variable for the current partition, or None.
-* An `Envelope` stands for one distinct message in the network.
-* An instance is performed with a `run`, the object through which it reads and writes the state.
-* An argument that the record does not give is *open*, and is written `...`.
 """
 
 from __future__ import annotations
@@ -163,8 +151,6 @@ def list_guessed_parameters(parameters: Sequence[str], candidates: Iterable[Inst
 
 
 class Steps:
-    """Finds steps by name, arguments and message."""
-
     def __init__(self, context: Context, variables: Variables) -> None:
         self._model, self._network, self._variables = context.model, context.network, variables
         self.names = list_step_names(self._model)
@@ -172,7 +158,6 @@ class Steps:
         """Replaces the names that a catalogue model had in earlier releases by the current ones."""
         self.handlers = {method.name: method for method in self._model.declared("receive")}
         self.fixed = dict(self._list_families())
-        """The steps that need no particular message, by name."""
         # A handler's parameters are `self`, the node and the message, of which only the node is an argument.
         self._parameter_names = {
             name: list(signature(handler.function).parameters)[1:2] for name, handler in self.handlers.items()
@@ -223,7 +208,6 @@ class Steps:
         fault(run)
 
     def check_name(self, name: str) -> None:
-        """Raise LogError unless the model has a step of this name."""
         if name not in self.names:
             raise LogError(describe_unknown_step(self._model, name))
 
@@ -328,7 +312,6 @@ class Steps:
 
     @cached_property
     def message_classes(self) -> list[type[Message]]:
-        """The classes that some handler receives."""
         return self._model._behaviour.list_received()
 
     def resolve_pattern(self, pattern: Mapping[str, Any]) -> list[type[Message]]:
@@ -380,14 +363,7 @@ class Steps:
         classes: Sequence[type[Message]],
         pattern: Mapping[str, Any],
     ) -> Iterator[Instance]:
-        """Yield the steps that receive, lose or duplicate a matching message.
-
-        Args:
-            state: Gives access to the messages in flight.
-            name: The handler or fault, or None for any handler.
-            classes: The classes of messages that the pattern may mean.
-            pattern: The logged fields of the message.
-        """
+        """Yield the steps that receive, lose or duplicate a matching message; any handler if not `name`."""
         is_fault = name in MESSAGE_FAULTS and name not in self.handlers
         for envelope in self._network.find(classes, pattern):
             message = envelope.message
@@ -406,9 +382,8 @@ class Steps:
     def _receive(self, envelope: Envelope, position: int | None, run: Any) -> None:
         """Deliver a message, unless its receiver is down or cut off by a partition.
 
-        `position` is the number of messages before it on a FIFO channel, which are lost. In the queue (a, b,
-        c), receiving b has position 1, and leaves (c,). On other networks it is 0. None means a repeated
-        delivery, which takes nothing from the network.
+        `position` is one of `Network.list_positions`. None means a repeated delivery, which takes nothing
+        from the network.
         """
         message, layout = envelope.message, self._model.layout
         faults.require_up(run, layout, message.dst)
