@@ -1,34 +1,65 @@
 """The notation: the classes, decorators and functions that models are written with.
 
-A model's variables look like ordinary attributes, but hold no values. Each access goes to the current *run*,
-an object that stands for one execution of a method in one state. The checkers implement the run, so this
-package does not depend on how states are stored or searched.
+A model's variables look like ordinary attributes, but hold no values. Each access goes to the current `Run`,
+which stands for one execution of a method in one state. The checkers implement it, so this package does not
+depend on how states are stored or searched. A search reuses a run in all states that agree in what it has
+*observed* (read), so the code here observes as little as it can.
 
 When a model's class is defined:
 
-    variables.py, parameters.py   `var` and `param` declare its attributes
-    marks.py                      `@action` (actions.py) and `@always` (properties.py) mark its methods
+    model.py, nodes.py, messages.py    the base classes
+    variables.py, parameters.py        `var` and `param` declare attributes
+    marks.py                           marks methods, for the decorators of the next line
+    actions.py, properties.py, views.py, formulas.py, operations.py
+                                       the decorators, and the functions that marked methods call
+    pinned.py                          a model's regression figures
 
-When it is instantiated (model.py):
+When it is instantiated:
 
-    setup.py       runs `setup` to find the nodes and initial states
-    layout.py      lists the *places* of the state: its variables, table entries and possible set members
-    behaviour.py   lists the marked methods, with the ranges of their parameters (quantifiers.py)
-    revisions.py   selects the revision of a catalogue model, also for a user's subclass
-                   (revision_conflicts.py, inheritance.py, namesakes.py)
+    setup.py, layout.py                run `setup`, and list the places of the state
+    behaviour.py                       lists the marked methods, with the ranges of their parameters
+    annotations.py, quantifiers.py     resolve an annotation, and list its values
+    constants.py                       makes ordinary attributes read-only
+    lost_marks.py                      finds marked functions that the model lacks
+    revisions.py                       builds a former revision of a catalogue model
+    revision_conflicts.py, inheritance.py, namesakes.py
+                                       keep users' subclasses of such a model working
 
 When a method runs:
 
-    run.py         defines the operations of a run
-    sets.py, sequences.py, dicts.py, tables.py, counters.py
-                   translate the methods of each container into these operations
-    held_objects.py, real_objects.py
-                   keep the objects that the method has read or assigned, and write them when it returns
-    global_objects.py
-                   does the same for the globals that variables share containers with (find_globals.py)
-    codec.py       turns objects with containers into immutable values, and back
-    values.py      decides which objects are immutable, and compares and orders them
-    precision.py   says whether states record the order of keys (key_order.py) and shared containers
+    run.py                             the operations of a run
+    held_objects.py                    writes the objects that variables hold when the method returns
+    sets.py, tables.py, counters.py, network.py
+                                       the proxies for these kinds of data
+    dicts.py, entries.py               the proxy of a dict, and its pending changes
+    sequences.py, items.py, item_buffer.py
+                                       the proxy of a list, its value, and its pending changes
+    copies.py                          `copy` and `deepcopy` of nodes
+    conditions.py                      rejects guards and results that are true by mistake
+    formula_building.py, closures.py   call a @temporal method, and keep its lambdas
+
+Values, and Python's meaning of them:
+
+    values.py, introspection.py        decide which objects are immutable, and compare and order them
+    codec.py, hashable.py              turn objects with containers into immutable values
+    precision.py                       says what states record beyond equality
+    key_order.py, real_objects.py      the order of keys; built-in and shared containers
+    global_objects.py, find_globals.py containers that are shared with globals
+    type_calls.py                      hides proxies from `type`
+
+members.py, member_code.py, code_names.py, source.py and bytecode.py examine classes and code. Terms:
+
+    mark               what a decorator such as @action puts on a method; its *kind* is the decorator's name
+    owner              the model or node that has a variable
+    domain             a type whose values `setup` lists with `self.domain(...)`
+    universe           all values of a finite type. An *open* set has none, and can hold any value.
+    proxy              the object that a set, list, dict or table variable gives a tracked run. It imitates
+                       the container, and observes only what each of its methods needs.
+    borrowed           of a built-in container that a method has assigned to a variable (held_objects.py)
+    freeze, thaw       convert an object with containers to an immutable `Packed`, and back
+    site               the engine's number for where a container may come from, such as a variable; by
+                       sites, `Sharing` records which containers may be shared or changed
+    model revision     a numbered version of a catalogue model
 """
 
 from dscheck._compat import aliases

@@ -85,8 +85,7 @@ def require(condition: object) -> None:
     Raises:
         ModelError: The condition can never be false, such as a generator or a method that was not called.
     """
-    # `is_met` returns the truth value, or raises the ModelError. Guards run very often, so a bool is tested
-    # without that call.
+    # Guards run very often, so a bool is tested without a call.
     if condition is not True and (condition is False or not is_met(condition)):
         raise Disabled
 
@@ -99,7 +98,7 @@ def choose(options: Iterable[T]) -> T:
     Raises:
         ModelError: `options` is a string or not iterable, or the caller is a property.
     """
-    run = current_run()  # the checker's object for the current call, which picks the option
+    run = current_run()
     if run is None or run.cached:
         run = require_run("choose(...)")
     # A tuple or range is not copied. A range may be huge, since `dscheck follow` can take the choice from a

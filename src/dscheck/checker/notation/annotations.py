@@ -49,7 +49,6 @@ def capture_local_names(cls: type) -> None:
 
 
 def copy_local_names(original: type, copy: type) -> None:
-    """Let a generated subclass resolve annotations as its original does."""
     setattr(copy, _NAMES, vars(original).get(_NAMES, {}))
 
 

@@ -1,27 +1,21 @@
 """A model's actions, handlers and properties, with the ranges of their parameters.
 
-The annotations of a marked method (one with a decorator such as `@action`) say how it is called. With the
-servers s1 and s2:
+The annotations of a marked method say how it is called. With the servers s1 and s2:
 
     @action
     def timeout(self, s: Server, again: bool)    is called with (s1, False), (s1, True), (s2, False), ...
     @receive
     def on_vote(self, s: Server, m: Vote)        is the handler of each Vote whose destination is a Server
 
-A method with one such tuple of arguments is an *instance*. `Model` creates its `Behaviour` after `setup`,
-when the nodes are known. Invalid annotations are reported then.
+`Model` creates its `Behaviour` after `setup`, when the nodes are known. Invalid annotations are reported
+then.
 
-A `Declared` is a marked method. Its `kind` is the decorator's name, its `options` are the decorator's
-arguments, and its `owner` is the class that defines it. The parameters of most kinds are *quantified*: they
-range over all values of their types, as in `timeout`. These kinds differ:
+The parameters of most kinds are quantified: they range over all values of their types. These kinds differ:
 
-    receive     takes a node and a message; a *batch* handler takes a tuple of messages in one step
-    view        an abstraction by which states are merged; it may instead take one message, to abstract that
-    refines     maps the state to that of an abstract model, which is its first parameter
-    MONITORED   the kinds such as @linearizable, which check client operations; at most one parameter
-
-The `Layout` has what `setup` created: the nodes, the *domains* (finite types that the model defines), and the
-*budgets*, which limit how often each kind of fault may occur.
+    receive     takes a node and a message; a batch handler takes a tuple of messages in one step
+    view        may instead take one message, to abstract that
+    refines     takes the abstract model as its first parameter
+    MONITORED   have at most one parameter
 """
 
 from __future__ import annotations
@@ -51,8 +45,6 @@ if TYPE_CHECKING:
 
 
 class ParameterRange(NamedTuple):
-    """The values of a method's parameter."""
-
     name: str
     annotation: Any
     members: Sequence[Any] | None
@@ -207,8 +199,8 @@ class Behaviour:
                 raise ModelError(f"{context} is a message, so it must be the only parameter of the view")
             raise ModelError(f"{context} is a message; write `@receive` instead of `@{declared.kind}`")
         members = annotation if isinstance(annotation, range) else enumerate_range(annotation, self._layout)
-        # `follow` takes an action's arguments from a log, and need not list them. So their type need not
-        # be finite, if it is *plain data*, which a state can hold.
+        # `follow` takes an action's arguments from a log, and need not list them. So their type need not be
+        # finite, if a state can hold its values.
         if members is None and not (declared.kind == "action" and is_plain_data(annotation, self._layout)):
             raise ModelError(f"{context}: {suggest_finite_type(annotation)}")
         return ParameterRange(name, annotation, members)
@@ -260,7 +252,6 @@ def _describe_parameter(declared: Declared, parameter: str) -> str:
 
 
 def _is_variadic_tuple(annotation: Any) -> bool:
-    """Return whether the annotation is `tuple[T, ...]`."""
     return get_origin(annotation) is tuple and get_args(annotation)[1:] == (...,)
 
 

@@ -136,8 +136,8 @@ def bound_names(code: CodeType, operation: str) -> set[str]:
 def find_setup_methods(cls: type) -> dict[str, list[FunctionType]]:
     """Return `setup` and the methods that it calls, with the definitions of each name in all classes.
 
-    They have run before the search, and may use random numbers, for example. A method with a *mark*, which
-    is a decorator such as @action, also runs during the search, and is therefore left out.
+    They have run before the search, and may use random numbers, for example. A marked method also runs during
+    the search, and is therefore left out.
     """
     methods: dict[str, list[FunctionType]] = {}
     for base in takewhile(lambda base: base.__module__ != _MODEL_MODULE, cls.__mro__):

@@ -19,9 +19,7 @@ from dscheck.common.formatting import with_article
 
 
 def to_bool(value: object, method: object) -> bool:
-    """Convert a property's result to bool; raise ModelError, which names the `method`, if it is no truth
-    value.
-    """
+    """Convert a property's result to bool; raise ModelError if it is no truth value."""
     if type(value).__name__ in ("bool", "bool_") or (type(value) is int and value in (0, 1)):
         return bool(value)  # the names also match NumPy's booleans
     raise ModelError(

@@ -26,10 +26,7 @@ from dscheck.common.errors import ModelError
 
 
 def check_names(cls: type, base: type) -> None:
-    """Reject a declaration in `cls` that would hide a member of `base`, which is Model or Node.
-
-    A declaration is a variable, a parameter, or a method with a *mark*: a decorator such as `@action`.
-    """
+    """Reject a declaration in `cls` that would hide a member of `base`, which is Model or Node."""
     for name, value in vars(cls).items():
         declares = isinstance(value, (Variable, Param)) or mark_of(value)
         if declares and (hasattr(base, name) or name in get_annotations(base)):
@@ -95,7 +92,6 @@ def freeze_attributes(owner: object, kept: Container[str]) -> None:
 
 def freeze(value: Any, context: str) -> Any:
     """Return the value with its lists, dicts and sets replaced by read-only ones."""
-    # A `NotAValue`, such as a set variable, refers to a part of the state, and so cannot be a constant.
     if isinstance(value, NotAValue):
         raise ModelError(f"{context}: {value!r} is {value._invalid_reason}")
     constant: _Constant

@@ -11,9 +11,6 @@ a snapshot that is stored in a variable or a message is replaced by its node (`r
 Up to release 0.2.0, a copy was the node itself, and making it read no variable. A checkpoint of that time can
 be resumed only if each method reads what it read then. For that, copies are *live*: they read the node's
 current values, and the run fails if a snapshot might have had other values (`check_live_copies`).
-
-A *run* is one execution of a step or property. A copy of either kind is a `NodeCopy`, and its `_original` is
-its node. An assignment to a node's variable calls the function in its `_plain_writers`, if there is one.
 """
 
 from __future__ import annotations
@@ -65,7 +62,6 @@ def copy_node(node: Any, variables: Mapping[str, object], *, is_deep: bool) -> A
 
 
 def _make_live_copy(node: Any, names: tuple[str, ...], run: Run) -> Any:
-    """Return a copy that reads and writes the node's own variables, which are `names`. `run` makes it."""
     node_class: type = type(node)
     copied: Any = object.__new__(_live_copy_class(node_class, names))
     writers = {name: partial(_write_live_copy, name, copied) for name in names}

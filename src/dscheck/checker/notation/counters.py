@@ -1,24 +1,14 @@
 """Counters: int variables that can be incremented and compared without reading their value.
 
-The checker reuses the result of a method in every state that agrees in what the method has *observed*. So the
-less it observes, the less often it has to run:
-
-    s.acks += 1        observes nothing: it is a *blind update*, which adds 1 to any value
+    s.acks += 1        observes nothing: it is a blind update, which adds 1 to any value
     s.acks >= 2        observes only whether the comparison is true
     s.acks * 2         observes the value, as every read of an int variable does
 
 For that, a `Counter` is a symbolic number: the unread value in the state, plus a known offset.
 
-A *place* is one variable, or one entry of a table: the attribute `name` of `owner`, at `key` in a table. The
-*run* is the current execution of a method. It records each access to a place: `read` observes the value,
-`view` observes only a named function of it, `write` sets it, and `operate` is a blind update.
-
 In `s.acks += 1`, the model's variable first gives a counter with the offset 0. `__add__` returns one with the
 offset 1. The assignment passes that to `replaced_by`, and the run keeps the result for later accesses. When
 the method has ended, the run calls `prepare_write`, and then the returned function, which adds 1 blindly.
-
-`NotAValue` marks objects that cannot be stored in a state, and `_invalid_reason` is the text for that error.
-The `aliases` decorators keep the names of earlier releases working.
 """
 
 from __future__ import annotations
@@ -105,7 +95,6 @@ class Counter(NotAValue):
         self.__dict__.update(vars(self._current()))
 
     def _current(self) -> Counter:
-        """Return the current value of the variable or table entry."""
         current = getattr(self._place.owner, self._place.name)
         return current if isinstance(current, Counter) else cast(Counter, current[self._place.key])
 
@@ -151,7 +140,7 @@ class Counter(NotAValue):
         if isinstance(other, int):  # `n + 1 >= 3` becomes `n >= 2`, so that both are one observation
             other, offset = other - offset, 0
         # Equal names must mean the same test. An offset remains only beside a float, where subtracting it
-        # could round. `key` gives a hashable identity of that number.
+        # could round.
         name = (sign, offset, key(other)) if offset else f"{sign} {other!r}"
         run = require_run(self._base)
         return cast(bool, run.view(self._base, name, lambda value: compare(value + offset, other)))

@@ -1,7 +1,6 @@
 """Dict variables whose keys come and go, as in ``locks: dict[str, Client] = var({})``.
 
-Reading such a variable returns a `TrackedDict`. It imitates the built-in class, but *observes* (reads from
-the state) as little as it can, because the checker reuses a run in all states that agree in its observations:
+Reading such a variable returns a `TrackedDict`, which observes as little as it can:
 
     self.locks["a"] = c         observes nothing
     "a" in self.locks           observes whether that key is present
@@ -9,13 +8,6 @@ the state) as little as it can, because the checker reuses a run in all states t
     len(self.locks)             observes one number
     sorted(self.locks)          observes which keys are present
     self.locks.items()          observes all entries, and then calls the method of a built-in dict
-
-Terms:
-
-* A *run* is one execution of a method of the model. The entries that it has read or changed are in its
-  `EntryBuffer`, whose `find` returns MISSING for an absent key.
-* A `Collection` identifies the variable, and a `Place` one of its entries.
-* A *table* is another kind of variable: a dict with fixed keys.
 
 A parameter `name` is a key of the dict, except in `_operator` and `__getattr__`.
 """
@@ -40,11 +32,7 @@ from dscheck.common.formatting import with_article
 
 
 class BorrowedDict(UnwrappedContainer):
-    """A built-in dict that the method assigned to a variable.
-
-    After `self.locks = d`, the method may still change `d`. So the variable refers to `d` itself until the
-    run ends, and only then is its content written to the state.
-    """
+    """A built-in dict that the method assigned to a variable."""
 
 
 def _operator(name: str) -> Any:
@@ -70,7 +58,6 @@ class TrackedDict(Proxy):
 
     _invalid_reason = "a dict variable, whose entries differ from state to state; write dict(...) around it"
     builtin = None
-    """No built-in dict is behind it, unlike a `BorrowedDict`."""
 
     def __init__(self, collection: Collection) -> None:
         assert collection.empty is not None
@@ -242,7 +229,6 @@ def find_missing_entry(error: KeyError) -> Place | None:
 
 
 def open_buffer(collection: Collection) -> EntryBuffer:
-    """Return the current run's buffer for a dict variable."""
     run = require_run(collection)
     buffers = run.bindings.buffers
     if (buffer := buffers.get(collection)) is None:

@@ -9,7 +9,6 @@ frozen value. If the dict keeps its order, the tuple also has the key's position
 So an entry is true exactly if its key is present. A run thaws an entry at its first use. Its changes stay in
 an `EntryBuffer`, and are written to the places when the method has returned.
 
-The search reuses a run in all states that agree on what it has read. So the buffer reads as little as it can.
 For `d = {"a": 1, "b": 2}`:
 
     the method does     the buffer reads        and keeps
@@ -42,7 +41,6 @@ MISSING: Final = object()
 
 
 def list_entries(content: Mapping[Any, Any], *, has_positions: bool) -> dict[Any, Entry]:
-    """Return the entry of each key of a dict."""
     values = {name: pack(value, "initial value of a variable") for name, value in content.items()}
     if has_positions:
         return {name: (value, position) for position, (name, value) in enumerate(values.items())}
@@ -149,7 +147,6 @@ class EntryBuffer:
         return [*dict.fromkeys([*(name for name in self._keys if name not in self._removed), *self._used])]
 
     def read_all(self) -> dict[Any, Any]:
-        """Return the variable as a built-in dict."""
         if self._whole is None:
             run, collection, used, stored = self._run, self._collection, self._used, self._stored
             stored |= (entries := run.read_entries(collection))

@@ -9,9 +9,6 @@ error. The search later calls the lambda, a *condition*, in the states, through 
 
 Some mistakes raise nothing in Python: a formula on a line of its own is dropped, and ``(lambda: a) and f`` is
 just `f`. These are found in the method's source text.
-
-`declared` is the marked method, and prints as its name. A *run* is the context that gets a method's reads and
-writes of the state. `require(...)` raises `Disabled`, which makes sense only in an action.
 """
 
 from __future__ import annotations
@@ -38,17 +35,13 @@ _REQUIRE_ADVICE = "require(...) is for actions; in a formula, write implies(cond
 
 
 class _FormulaRun(FormulaScope, ReadOnly):
-    """The context in which a @temporal method runs. It has no state, so every read or write is an error.
-
-    `ReadOnly` rejects the writes, and `FormulaScope` collects the conditions of the formula.
-    """
+    """The context in which a @temporal method runs. It has no state, so every read or write is an error."""
 
     def __init__(self, model: Model, declared: Declared) -> None:
         super().__init__(model, str(declared))
         self.property = str(declared)
 
     def _reject_read(self, *args: Any, **_: Any) -> NoReturn:
-        # A `Place` is one variable or entry, and a `Collection` is a set or dict variable.
         subject = args[0] if isinstance(args[0], Place | Collection) else "the messages in flight"
         raise ModelError(
             f"{self.property} reads {subject} outside a lambda, but a @temporal method runs once, in no "
@@ -59,7 +52,6 @@ class _FormulaRun(FormulaScope, ReadOnly):
 
 
 def build_formula(declared: Declared, model: Model, args: Sequence[Any]) -> Formula:
-    """Run a @temporal method, and return its formula."""
     _check_source(declared, model)
     try:
         with model.layout.lock, user_code(declared), running(_FormulaRun(model, declared)) as run:
@@ -75,7 +67,6 @@ def build_formula(declared: Declared, model: Model, args: Sequence[Any]) -> Form
 
 
 def evaluate_condition(declared: Declared, condition: Condition) -> bool:
-    """Evaluate a condition of a formula in the current run."""
     try:
         result = call_model_method(condition.function)
     except Disabled:

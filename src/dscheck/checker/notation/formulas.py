@@ -6,12 +6,9 @@ A @temporal method runs once, in no state, and returns a formula as a tree of ob
 
     Compound("always", Compound("implies", Condition(<the lambda>), StepTest("taken", <finish, j>)))
 
-The leaves are *atoms*. A `Condition` is a function that the search calls in each state, and a `StepTest` is
-about the steps from that state. So a formula is true or false at a *position* of an execution: a state, and
-the step after it.
+A `Condition` is a function that the search calls in each state, and a `StepTest` is about the steps from that
+state. So a formula is true or false at a position of an execution: a state, and the step after it.
 
-The steps of a model are its actions, its *handlers* (the methods marked @receive), and built-in *faults*,
-such as "crash". A model has a fault only if it declares a *budget* for it, which limits how often it happens.
 In this file, `caller` is always the operator as the user wrote it, for error messages.
 
 `always`, `eventually` and their combinations are also decorators, and are defined in properties.py.
@@ -109,8 +106,6 @@ Operand = Formula | Callable[[], bool] | bool
 
 
 class Atom(Formula):
-    """A formula without operands."""
-
     def atoms(self) -> Iterator[Atom]:
         yield self
 
@@ -133,7 +128,6 @@ class StepPattern:
 
     @property
     def identity(self) -> Hashable:
-        # `key` gives the form in which a model's values are compared, where 1 differs from True.
         return self.kind, self.name, key(self.args)
 
     def matches(self, kind: str, name: str, args: Sequence[Any]) -> bool:
@@ -166,9 +160,8 @@ TRUE, FALSE = Compound("and"), Compound("or")
 class FormulaScope:
     """The context in which a @temporal method builds its formula; `require_scope` returns the current one.
 
-    While the method runs, the scope takes the place of the current *run*, the object through which a model's
-    code otherwise reads the state. It makes equal atoms one object, so that the search evaluates each only
-    once. `name` is that of the method.
+    While the method runs, the scope takes the place of the current `Run`. It makes equal atoms one object, so
+    that the search evaluates each only once. `name` is that of the method.
     """
 
     def __init__(self, model: Model, name: str) -> None:
@@ -192,8 +185,7 @@ class FormulaScope:
         assert callable(value)
         if isinstance(value, FunctionType):
             self._reject_late_binding(value, caller)
-        # The condition is called much later. So it gets a copy of the function that keeps the present values
-        # of the enclosing variables. `identify_closure` is equal for the same code with the same values.
+        # The condition is called much later, so it must keep the present values of the enclosing variables.
         function = freeze_closure(value)
         return self.intern(identify_closure(function), Condition(function))
 

@@ -55,8 +55,6 @@ class Global:
 
 
 class Globals:
-    """The globals of one model."""
-
     def __init__(self, layout: Layout) -> None:
         self.kept: list[Global] = []
         self.filled: list[Any] = []

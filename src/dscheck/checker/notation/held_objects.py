@@ -10,9 +10,9 @@ A state has only values, so writing to it at each assignment would get both case
 assignment only *binds* the variable to another object, in the run's `Bindings`. When the method has returned,
 `Bindings.commit` writes the final content of each such object to the state.
 
-A set, list, dict or table variable at first holds a *proxy*, which forwards its methods to the state. A
-built-in container that the method assigns, like `new`, is *borrowed*: it may be a global, so its changes are
-undone when the run ends. Any other variable, and any item or entry, holds the objects that the codec thaws.
+A set, list, dict or table variable at first holds a proxy. A built-in container that the method assigns, like
+`new`, is borrowed: it may be a global, so its changes are undone when the run ends. Any other variable, and
+any item or entry, holds the objects that the codec thaws.
 
 A container may end up in two places, and the next state then has two copies. The commit reports that to the
 layout's `Sharing`, with the containers that were changed, which finds out whether it can matter.
@@ -188,7 +188,6 @@ class Bindings:
             self.changes[layout] = change
 
     def open_heap(self, layout: Layout) -> Heap:
-        """Return the heap that keeps track of the run's containers in one model."""
         if (heap := self._heaps.get(layout)) is None:
             heap = self._heaps[layout] = Heap(layout.sharing, self.merge)
         return heap

@@ -3,11 +3,6 @@
 Suppose that `class Mine(Raft)` was written for revision 1 of Raft, and that revision 2 adds the property
 `follower_commits`. `Mine` inherits it, and may violate it without being wrong. `list_advisory_properties`
 returns the new properties that it need not satisfy, and `explain_violation` gives a note for the others.
-
-`list_applied_changes` returns the changes from revision 1 to the revision of a class. A change lists a new
-property as *advisory* if it describes the catalogue's implementation, which a correct subclass may replace. A
-*mutant* is a subclass with a deliberate bug, and its `breaks` names the property that it violates. A subclass
-*removes* a property by setting its name to None.
 """
 
 from __future__ import annotations
@@ -30,7 +25,6 @@ def _as_named_in(model: type, names: Iterable[str]) -> set[str]:
 
 
 def _list_added_properties(model: type) -> set[str]:
-    """Return the names of all properties that the revisions after the first added."""
     changes = [applied.change for applied in list_applied_changes(model)]
     return _as_named_in(model, (name for change in changes for name in change.new_properties))
 
@@ -64,9 +58,9 @@ def _promises_less(model: type) -> bool:
     """Return whether a subclass gives up something that the first revision of the model guaranteed.
 
     It does so if it is a mutant that violates an original property or deadlocks. It also does so if it
-    removes an original safety or liveness property, or an @ends, which says where runs may stop. A new
-    property may depend on what was given up. Removing a @sometimes, which only requires that some state is
-    reachable, does not count.
+    removes an original safety or liveness property, or an @ends, by setting its name to None. A new property
+    may depend on what was given up. Removing a @sometimes, which only requires that some state is reachable,
+    does not count.
     """
     added = _list_added_properties(model)
     original_kinds = {

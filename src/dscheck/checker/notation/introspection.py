@@ -16,8 +16,7 @@ also keep *opaque* data, which cannot be read. That shows in its instance size, 
 attributes need.
 
 An object's *parts* are its attributes and its *content*, which is whatever else it holds: the items of a
-tuple, or the text of a string. *Slots* are those of `__slots__`. A *record* is an object that has only
-attributes, such as a frozen dataclass.
+tuple, or the text of a string. A *record* is an object that has only attributes, such as a frozen dataclass.
 
 The base classes of nodes, their copies and hashable containers are defined here, so that values.py can
 recognise them without importing their modules.
@@ -155,7 +154,6 @@ class TypeInfo:
     is_trusted: bool = False
     """Whether instances are known to be valid values, so that the class needs no further check."""
     has_identity: bool = False
-    """Whether instances are compared by identity."""
     is_opaque: bool = False
     """Whether instances may hold data that cannot be read."""
     content: Callable[[Any], Hashable] | None = None
@@ -187,7 +185,6 @@ class TypeInfo:
 
 @cache
 def inspect_type(cls: Any) -> TypeInfo:
-    """Work out how to read the instances of a class."""
     name = f"{cls.__module__}.{cls.__qualname__}"
     if issubclass(cls, _IDENTITY_CLASSES) or name == _ZONE_INFO:
         return TypeInfo(is_trusted=True, has_identity=True)
@@ -230,8 +227,7 @@ def _is_rebuilt_class(cls: Any) -> bool:
     # own, a copy would not equal the original.
     if info.is_trusted or info.is_opaque or cls.__eq__ is object.__eq__:
         return False
-    # This attribute marks dscheck's objects that refer to the current state, such as the one that stands for
-    # a set variable in a model's code. They are not values.
+    # This attribute marks a `NotAValue`.
     if hasattr(cls, "_invalid_reason"):
         return False
     return issubclass(cls, tuple | frozenset) or (

@@ -35,7 +35,6 @@ class ItemBuffer:
         self._whole: Any = None
 
     def read_all(self) -> Any:
-        """Return the variable as a built-in list or deque."""
         if self._whole is None:
             self._whole = self._class([*map(self._get_stored, self._kept), *self._appended])
         return self._whole

@@ -30,7 +30,6 @@ class Items(CachedKey):
 
     @cached_property
     def _identities(self) -> tuple[Hashable, ...]:
-        """The `values.key` of each item."""
         return tuple(map(values.key, self.items))
 
     @cached_property

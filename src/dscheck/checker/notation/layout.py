@@ -1,30 +1,17 @@
-"""The layout of a model's state: its nodes, and every *place*, which is a cell that holds one value.
+"""The layout of a model's state: its nodes, and every place.
 
 With the servers s1 and s2, these variables of `Server` give s1 the following places:
 
     term: int = var(0)                       s1.term
-    next: dict[Server, int] = var(each(1))   s1.next[s1], s1.next[s2]              a *table* has fixed keys
-    votes: set[Server] = var(set())          s1.votes has s1, s1.votes has s2      each is True or False
-    seen: set[int] = var(set())              s1.seen has 7, once a method uses 7   an *open* set
+    next: dict[Server, int] = var(each(1))   s1.next[s1], s1.next[s2]                a table
+    votes: set[Server] = var(set())          s1.votes has s1, s1.votes has s2        each is True or False
+    seen: set[int] = var(set())              s1.seen has 7, once a method uses 7     an open set
     locks: dict[str, int] = var({})          s1.locks['a'], once a method uses 'a'
 
-A set or dict as a whole is a `Collection`. The *universe* of a set lists all its possible members; an open
-set has none, because its annotation is not a finite type. Faults have places too: the remaining budgets,
-whether each node is up, and the current partition. A higher precision (precision.py) adds places for the
-order of a table's keys, and for the containers that variables share.
+Faults have places too: the remaining budgets, whether each node is up, and the current partition. A higher
+precision adds places for the order of a table's keys, and for the containers that variables share.
 
-setup.py creates the `Layout`, and the variables look up their places in it on every access.
-
-Further terms:
-
-* A place's *owner* is the model or the node that has the variable.
-* A *budget* is the number of faults of one kind that may still happen. A *domain* is a type whose values the
-  model lists.
-* `values.key(value)` is a hashable form of a value that includes its type, so that 1 differs from True.
-* `empty`, on a variable or a `Collection`, is None for a set, and the empty dict for a dict.
-
-`setup` is the model's method that creates the nodes and chooses an initial state. Its first run uses a
-`DraftLayout`, since the real one can be built only when all nodes are known.
+The first run of `setup` uses a `DraftLayout`, since the real one can be built only when all nodes are known.
 """
 
 from __future__ import annotations
@@ -128,7 +115,6 @@ class Layout:
         self.places = tuple(self._build_places())
         """The places that exist from the start: budgets, the model's variables, then node by node."""
         self.collections = tuple(self._collections.values())
-        """The `Collection` of each set and dict."""
 
     def all(self, node_class: type[N]) -> list[N]:
         """Return the nodes of a class and its subclasses."""
@@ -163,7 +149,6 @@ class Layout:
         return self._collections[self.place(owner, name, key)]
 
     def keys(self, owner: Any, name: str) -> tuple[Any, ...]:
-        """Return the keys of a table."""
         return self._keys[owner, name]
 
     def whole_place(self, target: Target) -> Place:
@@ -369,9 +354,8 @@ class Layout:
         """Return the keys that the annotation or the initial dict gives. If both do, they must agree."""
         arguments = self._type_arguments(owner, name)
         declared_keys = tuple(getattr(type(owner), name).declared)
-        # `declared_keys` are those of an initial dict; `each(...)` has none. `universe` lists the values of a
-        # finite type. `enumerate_range` also lists ranges, subsets and tuples, and is used only if the
-        # annotation is the sole source of the keys. Both return None if they cannot list the type.
+        # `each(...)` declares no keys. Ranges, subsets and tuples of these are listed only if the annotation
+        # is the sole source of the keys.
         list_keys = universe if declared_keys else enumerate_range
         keys = list_keys(arguments[0], self) if arguments else None
         if keys is None and not declared_keys:
@@ -392,7 +376,6 @@ class Layout:
         return keys or declared_keys
 
     def _type_arguments(self, owner: Model | Node, name: str) -> tuple[Any, ...]:
-        """Return the type arguments of a variable's annotation."""
         cls = type(owner)
         annotated = annotation_of(cls, name)
         if annotated is None:
@@ -448,5 +431,4 @@ def _check_initial(context: str, initial: Iterable[Any], elements: Sequence[Any]
 
 
 def _variable_of(target: Place | Collection) -> Variable:
-    """Return the declaration, made by `var(...)`, to which a place or collection belongs."""
     return cast(Variable, getattr(type(target.owner), target.name))

@@ -1,4 +1,4 @@
-"""Finds functions with a *mark*, a decorator such as `@action` or `@always`, that would be silently ignored.
+"""Finds marked functions that would be silently ignored.
 
     class Bank(Model):
         @always
@@ -17,8 +17,7 @@ A property that is ignored cannot be violated, so the verdict would be "holds". 
 error for each result of `find_lost_marks` that is certainly a mistake. The other results may be on purpose,
 and the search reports them as warnings.
 
-A mark sets an attribute on the function, which `mark_of` reads. Its *kind* is the name of the decorator, such
-as "always". The first two cases above are found in the class, and the third in the syntax tree of the file.
+The first two cases above are found in the class, and the third in the syntax tree of the file.
 """
 
 from __future__ import annotations
@@ -50,15 +49,12 @@ from dscheck.checker.notation.source import (
 class LostMark(NamedTuple):
     message: str
     is_certain: bool
-    """Whether it is certainly a mistake."""
 
 
 def find_lost_marks(model: type, root: type) -> Iterator[LostMark]:
     """Yield the marked functions that were written for a model, but that it lacks; `root` is `Model`."""
     classes = list(filter(is_user_class, model.__mro__))
     for cls in classes:
-        # When a class is created, its attribute `MARKED` gets the marked functions of its body whose names
-        # ended up with another value. `member` is that value.
         for function, member in vars(cls).get(MARKED, ()):
             if getattr_static(model, function.__name__, None) is member:  # no subclass has overridden it
                 yield from _explain_displaced(model, cls, function, member)
@@ -184,7 +180,6 @@ def _find_in_file(
     `classes` are the user's classes among the model and its bases, the most derived first. `namespace` is the
     file's globals.
     """
-    # `definitions` maps each class and function to the module, class or function that encloses it.
     for node, scope in source.definitions.items():
         if isinstance(node, ast.ClassDef) or isinstance(scope, ast.ClassDef):  # a class or a method
             continue

@@ -8,9 +8,6 @@ A decorator returns the method itself, with a `Mark` as an attribute. `declared_
 ...     def safe(self): return False  # an override inherits the mark
 >>> [(declared.kind, str(declared)) for declared in declared_in(Derived)]
 [('always', 'Derived.safe')]
-
-A *run* is one execution of the model's code by the checker: of `setup`, a step or a property. The *current*
-run supplies the state that the code reads.
 """
 
 from __future__ import annotations
@@ -62,8 +59,6 @@ _COMBINED_KINDS = {
 
 @dataclass(frozen=True)
 class Mark:
-    """The kind of a marked method, and the options of its decorator."""
-
     kind: str
     options: Mapping[str, Any]
 
@@ -78,9 +73,7 @@ class Declared:
     function: Callable[..., Any]
     """The undecorated function; its first argument is the model."""
     options: Mapping[str, Any]
-    """The arguments of the decorator."""
     owner: type
-    """The class that defines the method."""
 
     @property
     def takes_several(self) -> bool:
@@ -186,7 +179,6 @@ class _ClassBody(list[Any]):
 
 
 def mark_of(value: object) -> Mark | None:
-    """Return the mark of a method, or None."""
     return getattr(value, _MARK, None) if inspect.isfunction(value) else None
 
 
@@ -197,7 +189,6 @@ def declared_in(cls: type) -> list[Declared]:
     """
     methods: dict[str, Declared | None] = {}
     renamed = list_renamed_methods(cls)
-    # This lists the attributes of every class in the hierarchy, base classes first.
     for base, name, value in list_members(cls):
         inherited = methods.get(name)
         own_mark = mark_of(value)

@@ -51,7 +51,6 @@ class Message(_Record, CachedKey):
         capture_local_names(cls)  # for annotations that name a class defined inside a function
         if anonymous is not None:
             cls._is_anonymous = anonymous
-        # `_key` comes from `CachedKey`. It caches the hashable form by which the checker compares values.
         if reserved := {"src", "dst", "_key", "_packed"} & {*get_annotations(cls), *vars(cls)}:
             name = min(reserved)
             raise ModelError(f"{cls.__name__}.{name}: `{name}` is reserved by Message; choose another name")

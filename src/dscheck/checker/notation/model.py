@@ -3,12 +3,8 @@
 Defining a subclass checks its declarations. Instantiating it resolves the parameters, runs `setup` to get the
 nodes and initial states (`layout`), and resolves the annotations of its actions and properties.
 
-Catalogue models have numbered *revisions*. A user's subclass gets the latest one. If it fails to instantiate
-or conflicts with that, it *falls back* to a former revision, for which it was probably written.
-
-A *marked* method is one with a decorator of the notation, such as @action. A *budget* is a parameter that
-limits how often a fault may occur, such as `budget("crash", 1)`. What is left of it is a variable of the
-state.
+A user's subclass of a catalogue model gets the latest revision. If it fails to instantiate or conflicts with
+that, it falls back to a former revision, for which it was probably written.
 """
 
 from __future__ import annotations
@@ -89,14 +85,12 @@ class Model(VariableOwner):
     _setup_run: SetupRun | None = None
     """Collects the nodes and domains while `setup` runs; None at other times."""
     _behaviour: Behaviour
-    """The marked methods, with the values that their parameters range over."""
 
     def __init_subclass__(cls) -> None:
         capture_local_names(cls)  # annotations may name the locals of an enclosing function
         check_names(cls, Model)
         freeze_class_constants(cls)  # a mutable constant would be state that the search cannot see
-        # A subclass may override a renamed catalogue method by its former name. `is_unrelated` recognises a
-        # member that has the current name only by coincidence.
+        # A subclass may override a renamed catalogue method by its former name.
         restore_names(cls, is_unrelated)
         cls.mutants = []
         cls.pinned = vars(cls).get("pinned", ())
@@ -118,7 +112,6 @@ class Model(VariableOwner):
     def __init__(self, **params: Any) -> None:
         cls = type(self)
         restore_names(cls, is_unrelated)  # again, because a test may have patched the class
-        # A mark is *lost* if a marked function was written for this model, but is not among its methods.
         if mistakes := [lost.message for lost in find_lost_marks(cls, Model) if lost.is_certain]:
             raise ModelError(mistakes[0])
         try:

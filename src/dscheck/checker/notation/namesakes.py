@@ -4,8 +4,7 @@
 *namesake*. It is an override if it was written after the rename, and unrelated if it was written before. In
 the second case the *former* name is *restored*: the catalogue's method is `is_current` in that subclass.
 
-The decision is a heuristic, based on signatures and on the names that the subclass's bytecode uses. A
-*marked* method has a decorator such as @action or @always.
+The decision is a heuristic, based on signatures and on the names that the subclass's bytecode uses.
 """
 
 from __future__ import annotations

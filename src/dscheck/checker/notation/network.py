@@ -3,8 +3,7 @@
 `explore` and `follow` store messages differently, but both take the rules of each kind from here.
 
 ``self.in_flight(Vote, term=2)`` returns an `InFlight`, with one `MessageFilter` for `Vote` and one for each
-subclass. It holds no messages. Its `in`, `len` and iteration each read from the current run, which stands for
-the state in which the method is running.
+subclass. It holds no messages: its `in`, `len` and iteration each read from the current run.
 """
 
 from __future__ import annotations
@@ -60,12 +59,8 @@ class MessageFilter:
 
 
 class InFlight(ObservedSet):
-    """The distinct messages of a class and its subclasses that are in the network.
+    """The distinct messages of a class and its subclasses that are in the network."""
 
-    `ObservedSet` derives the other set operations from `in`, `len` and iteration.
-    """
-
-    # This completes the error message if a model stores the object in its state.
     _invalid_reason = (
         "a view of the network, which differs from state to state; write frozenset(...) around it"
     )
@@ -111,12 +106,7 @@ class InFlight(ObservedSet):
         return self._messages(is_starting_loop(sys._getframe(1)))
 
     def _messages(self, is_loop: bool) -> Iterator[Message]:
-        """Yield the messages. `is_loop` says whether they go straight to a `for` or a comprehension.
-
-        In ``[m for m in self.in_flight(Vote) if m.term == 2]``, a vote of another term cannot affect the
-        result. `run.open_loop` examines the model's frame for such a condition. It returns an object that
-        skips those messages, so that the run does not depend on them, or None if none can be skipped.
-        """
+        """Yield the messages. With `is_loop`, they go straight to a `Loop`, which may skip some."""
         for message_filter in self._filters:
             run = self._run
             loop = run.open_loop(sys._getframe(1), None) if is_loop else None

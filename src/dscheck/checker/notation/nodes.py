@@ -1,9 +1,7 @@
 """Nodes: the processes of a model.
 
-A node object has only its name, its model and its *rank*, the number by which nodes are ordered. Its
-variables and messages are in the state. Its methods reach the state through the current *run*: the object
-that stands for one execution of a model's method in one state. `require_run` returns that, or raises an error
-if no method is running.
+A node object has only its name, its model and its rank, the number by which nodes are ordered. Its variables
+and messages are in the state, which its methods reach through the current run.
 """
 
 from __future__ import annotations
@@ -39,7 +37,6 @@ class Node(NodeBase, Ranked, VariableOwner):
     _model: Model
 
     def __init_subclass__(cls) -> None:
-        """Prepare a user's subclass, and reject the declarations that a node cannot have."""
         capture_local_names(cls)  # for annotations that name a class defined inside a function
         check_names(cls, Node)  # a variable must not hide a member such as `send`
         freeze_class_constants(cls)  # a mutable constant would be state that the search does not see
@@ -53,7 +50,7 @@ class Node(NodeBase, Ranked, VariableOwner):
                 raise ModelError(
                     f"{cls.__name__}.{name}: parameters and budgets belong to the model; declare it there"
                 )
-            if mark := mark_of(value):  # a decorator such as @action
+            if mark := mark_of(value):
                 raise ModelError(
                     f"{cls.__name__}.{name}: @{mark.kind} belongs on a method of the model; "
                     f"write `def {name}(self, node: {cls.__name__}, ...)` there"
@@ -80,7 +77,7 @@ class Node(NodeBase, Ranked, VariableOwner):
 
     @property
     def layout(self) -> Layout:
-        """The layout of its model's state, which gives each variable a *place*: its address in a state."""
+        """The layout of its model's state."""
         return self._model.layout
 
     @property
@@ -123,13 +120,10 @@ class Node(NodeBase, Ranked, VariableOwner):
                 f"{self}.send({to!r}, {m!r}): {to!r} is not a node; pass a node from self.make(...), "
                 "or answer a received message with reply(m, ...)"
             )
-        # Reject a node that `setup` has removed, or that belongs to another model.
         self.layout.check_present(self)
         self.layout.check_present(to)
-        # `copy(node)` gives a snapshot of a node's variables. A message becomes part of the state, which can
-        # hold only the node itself, so `restore_nodes` replaces each snapshot by its node.
+        # A message becomes part of the state, which can hold only a node itself, and no copy of it.
         to = restore_nodes(to)
-        # A message class that is declared with `anonymous=True` records no sender.
         src = None if m._is_anonymous else restore_nodes(self)
         addressed = m if m.src is src and m.dst is to else replace(m, src=src, dst=to)
         packed = run.pack(addressed, type(m), context)

@@ -3,8 +3,8 @@
     invoke(c, "write", 1)      in the step in which the client sends its request
     respond(c)                 in the step in which it gets the reply; or else abandon(c) or fail(c)
 
-Each call passes an `Event` to the current *run*, the object that collects the effects of the executing step.
-The events along a path of the search form the history that these properties check.
+Each call passes an `Event` to the current run. The events along a path of the search form the history that
+these properties check.
 """
 
 from __future__ import annotations
@@ -22,8 +22,6 @@ from dscheck.common.errors import ModelError
 
 @dataclass(frozen=True, slots=True)
 class Invoked:
-    """The invocation of an operation."""
-
     process: Node
     on: Hashable
     """The object of the operation; None if there is only one."""
@@ -33,8 +31,7 @@ class Invoked:
     def identity(self) -> Hashable:
         """Return a key that is equal for events that have the same effect on the history of one object.
 
-        `on` is left out, because each object has its own history. `key` keeps values such as 1 and True
-        apart, which are equal in Python.
+        `on` is left out, because each object has its own history.
         """
         return "invoke", self.process, self.function, key(self.argument)
 
@@ -45,8 +42,6 @@ class Invoked:
 
 @dataclass(frozen=True, slots=True)
 class Responded:
-    """The completion of an operation, with its result."""
-
     process: Node
     on: Hashable
     result: Hashable

@@ -24,8 +24,6 @@ FAULTS = {
 
 @dataclass
 class Param:
-    """One declared parameter."""
-
     default: Any
     help: str = ""
     least: Any = None
@@ -64,7 +62,7 @@ class FaultBudget(Variable):
     """A model variable that counts the remaining faults of one kind."""
 
     def __init__(self, fault: str, default: int) -> None:
-        # A durable variable keeps its value in a crash. The parameter sets the variable's initial value.
+        # The parameter sets the variable's initial value.
         super().__init__(default, durable=True)
         self.fault = fault
         self.param = Param(default, FAULTS[fault], least=0, fault=fault, name=fault)

@@ -1,7 +1,6 @@
 """The decorators that mark a model's properties, and the evaluation of a property in one state.
 
-A decorator only records the method's *kind*, which is the decorator's name. The constants below group the
-kinds by how a search checks them.
+A decorator only marks the method. The constants below group the kinds by how a search checks them.
 
 `always`, `eventually`, `leads_to` and their combinations are also operators of temporal formulas:
 
@@ -12,10 +11,8 @@ kinds by how a search checks them.
     def ends_well(self) -> Formula:
         return always(lambda: self.ok)       an operator: it is called while a method runs
 
-In this module, "run" has two meanings. A *fair run* is an infinite sequence of steps that meets the model's
-fairness assumptions. A `Run` object, as from `current_run`, is one execution of one method, through which
-that method reads and changes the state. While a @temporal method executes, a `FormulaScope` takes its place.
-A `Declared` is a marked method, with its kind and the options of its decorator.
+A *fair run* is an infinite behaviour that meets the model's fairness assumptions, and has nothing to do with
+the class `Run`.
 """
 
 from __future__ import annotations
@@ -344,7 +341,7 @@ def evaluate_property(declared: Declared, model: Model, args: Sequence[Any]) -> 
     """
     try:
         result = declared.call(model, *args)
-    except Disabled:  # raised by a `require` that is false
+    except Disabled:
         raise ModelError(
             f"{declared}: require(...) is for actions; in a property, write `return not condition or ...`"
         ) from None
@@ -365,11 +362,7 @@ def evaluate_property(declared: Declared, model: Model, args: Sequence[Any]) -> 
 
 
 class ReadOnly(Run):
-    """A mixin that rejects all changes. List it first: ``class ReadOnlyRun(ReadOnly, TrackedRun)``.
-
-    Each method below is an operation by which a model's method could change the state or make a choice. A
-    `Place` is one cell of the state, such as a variable of a node.
-    """
+    """A mixin that rejects all changes. List it first: ``class ReadOnlyRun(ReadOnly, TrackedRun)``."""
 
     property: str
     """The name of the running property, for error messages."""

@@ -1,7 +1,7 @@
 """The values that an annotation stands for, over which a parameter or the keys of a table range.
 
-An action such as `vote(self, s: Server)` is tried with each value of its parameter's annotation. A *table* is
-a variable with one entry for each value of its key's annotation. With the servers s1 and s2:
+An action such as `vote(self, s: Server)` is tried with each value of its parameter's annotation. With the
+servers s1 and s2:
 
     Server | None             s1, s2, None
     tuple[Server, bool]       (s1, False), (s1, True), (s2, False), (s2, True)
@@ -11,9 +11,8 @@ a variable with one entry for each value of its key's annotation. With the serve
     int                       cannot be listed
 
 `universe` lists the values of nodes, enums, bool, Literal, declared domains, and their unions and tuples.
-`enumerate_range` also handles ranges and subsets. The `Layout` has what the model's `setup` has declared: the
-nodes, and the *domains*, which are types with a list of their values. A parameter whose type cannot be
-listed gets its values from a log, so the type must be plain data (`is_plain_data`).
+`enumerate_range` also handles ranges and subsets. A parameter whose type cannot be listed gets its values
+from a log, so the type must be plain data (`is_plain_data`).
 """
 
 from __future__ import annotations

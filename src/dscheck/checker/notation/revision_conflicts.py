@@ -3,10 +3,6 @@
 Suppose that revision 2 of Raft adds the property `follower_commits`, and that `class Mine(Raft)` already has
 a helper method of that name. `find_conflict` reports that, and `Model` then instantiates the class with
 revision 1. This is a heuristic, based on signatures and on the names that the subclass's bytecode uses.
-
-`list_applied_changes` returns the changes from revision 1 to the revision of a class. One that *corrects* the
-model's behaviour comes with *mixins*, classes whose members undo it. A *marked* method has a decorator such
-as @action or @always.
 """
 
 from __future__ import annotations

@@ -200,7 +200,6 @@ def _derive(cls: type, bases: tuple[type, ...], members: Mapping[str, Any]) -> t
     """Return a subclass that results and messages cannot distinguish from `cls`."""
     identity = {"__module__": cls.__module__, "__qualname__": cls.__qualname__, "__doc__": cls.__doc__}
     derived = type(cls.__name__, bases, {**identity, **members})
-    # Annotations must resolve in the subclass as they do in `cls`.
     copy_local_names(cls, derived)
     return derived
 

@@ -9,16 +9,7 @@ the current run, which `running` sets:
     s.log.append(x)        run.operate(place, name, function)      changes a value without reading it
     len(s.log)             run.view(place, name, function)         reads only a function of a value
 
-A `Place` holds one value of the state, and a `Collection` is a set or dict with a place for each member.
-
-What a run learns about the state is an *observation*. The search records each run's observations and writes,
-its *footprint*, and reuses it in every state that gives the same observations. That is why the operations
-observe as little as possible. `setup`, `follow` and the tests have their own subclasses of `Run`.
-
-A run that records its footprint is *tracked*. In it, *proxies* stand for the set, list and dict variables,
-such as `s.votes`, and forward their methods to the run. Containers inside a value are built-in objects, from
-`thaw`. A *table* is a variable with a fixed set of keys, such as one entry for each server. The *canonical
-order* is an order of all values that is the same in every process.
+`setup`, `follow` and the tests have their own subclasses of `Run`, besides those of a search.
 """
 
 from __future__ import annotations
@@ -160,21 +151,11 @@ class Run(ABC):
     """One execution of a model method, with the operations that it can perform on the state.
 
     Other modules of the notation also leave notes on the run, which the checker reads when it has ended.
-
-    *Copies of nodes.* `old = copy(s)` calls `note_copy`, and gives a snapshot of the node. A state
-    can hold only the node itself. So `self.leader = old` stores `s`, and adds `leader` to `stored_copies`,
-    for a warning in the report. When a checkpoint of release 0.2.0 or earlier is resumed, copies are *live*
-    instead: they read the node's current values. After `s.term += 1`, reading `old.term` then sets
-    `has_stale_copy`. A container may still change after it is fetched, so it is added to `shared_containers`,
-    and tested with `has_changed` after the run. In both cases, the checkpoint cannot be resumed.
     """
 
     bindings: Bindings
-    """The objects that this run has assigned to variables that hold containers or counters.
-
-    After `s.votes = new`, the method may still change `new`. So the assignment is only noted here, and
-    `running` writes the final content to the state when the method has returned.
-    """
+    """The objects that variables hold in this run. `running` writes them to the state when the method has
+    returned."""
 
     layout: Layout | None = None
     """That of the model whose state it reads; None if it reads none, or is a direct run."""
@@ -189,10 +170,10 @@ class Run(ABC):
     """
 
     has_copies = False
-    """Whether the method has copied a node."""
+    """Whether the method has copied a node; see copies.py."""
 
     stored_copies: frozenset[str] = frozenset()
-    """The names of the variables and message classes in which the method has stored a copy of a node."""
+    """The variables and message classes in which the method has stored a copy of a node, for a warning."""
 
     codec_calls = 0
     """How often it has thawed or frozen a value with containers."""

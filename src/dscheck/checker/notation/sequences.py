@@ -3,14 +3,13 @@
 The content of such a variable is one value of the state, an `Items`, and each method of the list is a
 function of that value (items.py).
 
-The checker reuses a run of a model's method in all states that agree in what the run has *observed*. So a
-`TrackedSequence` does not read the content, but passes these functions to the current run. The run observes
-only the result (`Run.view`), and changes the content without observing it (`Run.operate`, a *blind update*).
-Thus ``self.queue.append(x)`` observes nothing, ``self.queue[0]`` one item, and ``x in self.queue`` one bool.
+A `TrackedSequence` does not read the content, but passes these functions to the current run. The run observes
+only the result (`Run.view`), and changes the content without observing it (`Run.operate`). Thus
+``self.queue.append(x)`` observes nothing, ``self.queue[0]`` one item, and ``x in self.queue`` one bool.
 ``self.queue.pop(0)`` does both: it observes the first item, and removes it blindly.
 
-That works for immutable items. As soon as a call involves a container, the proxy *opens* an `ItemBuffer`,
-which reads the whole list, and forwards all further calls of the run to it.
+That works for immutable items. As soon as a call involves a container, the proxy opens an `ItemBuffer`, which
+reads the whole list, and forwards all further calls of the run to it.
 """
 
 from __future__ import annotations
@@ -49,11 +48,7 @@ class _Contents(NamedTuple):
 
 
 class BorrowedSequence(UnwrappedContainer):
-    """A built-in list or deque that the model's method assigned to a variable, as in `self.log = entries`.
-
-    As in Python, later changes to `entries` must change the variable too. So the variable holds this very
-    `container` until the run ends, and only then is the content written to the state.
-    """
+    """A built-in list or deque that the model's method assigned to a variable, as in `self.log = entries`."""
 
     def restore(self) -> None:
         """Return to the content at the assignment. The container may be a global, which must not change."""
@@ -62,17 +57,14 @@ class BorrowedSequence(UnwrappedContainer):
 
 
 def _reading_method(name: str) -> Any:
-    """Make a method that forwards to the built-in reading method `name`."""
     return lambda self, *arguments: self._observe(name, *arguments)
 
 
 def _mutating_method(name: str) -> Any:
-    """Make a method that forwards to the built-in mutating method `name`."""
     return lambda self, *arguments: self._mutate(name, *arguments)
 
 
 def _comparison_method(name: str) -> Any:
-    """Make a method that forwards to the built-in comparison `name`."""
     return lambda self, other: (
         self._observe(name, _Contents(other)) if self._is_same_class(other) else NotImplemented
     )
@@ -84,7 +76,6 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
     builtin_class: ClassVar[type[Any]]
     """The built-in class that it imitates."""
     builtin = None
-    """Whatever a variable holds has this attribute: its borrowed container, or None if the state has it."""
 
     def __init__(self, place: Place) -> None:
         self._place = place
@@ -164,7 +155,6 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
         self._mutate("extend", _Contents(items))
 
     def copy(self) -> Any:
-        """Return a built-in copy."""
         return self.to_builtin()
 
     def __copy__(self) -> Any:
@@ -262,12 +252,6 @@ class TrackedSequence(Proxy, MutableSequence[Any]):
 
 
 class TrackedList(TrackedSequence):
-    """A list variable.
-
-    `isinstance` takes it for the `_imitated_class`. `_invalid_reason` completes the error message for a model
-    that uses it as a key.
-    """
-
     _invalid_reason = "a list variable, whose items differ from state to state; write tuple(...) around it"
     builtin_class = _imitated_class = list
 

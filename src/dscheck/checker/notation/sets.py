@@ -1,8 +1,7 @@
 """Set variables: their members are tested one by one, or counted, but never read as one value.
 
-The checker reuses a run of a model's method in all states that agree in what the run has *observed*. Reading
-a whole set would need a run for every possible set. So reading a set variable returns a `TrackedSet`, which
-observes only what each operation needs:
+Reading a whole set would need a method run for every possible set. So reading a set variable returns a
+`TrackedSet`, which observes only what each operation needs:
 
     s.votes.add(peer)       observes nothing
     peer in s.votes         observes one membership
@@ -12,16 +11,7 @@ observes only what each operation needs:
 A built-in set as an operand is iterated in sorted order (`in_order`). Its own order differs between
 processes, and the order of observations must not.
 
-Terms:
-
-* A `Run` is one call of a method. It gives access to the state, and records what is observed.
-* A `Collection` identifies a set variable. Its *universe* lists all members that the annotation allows, or is
-  None if the type is not finite.
-* A model may copy a node, as with `deepcopy`. `restore_nodes` replaces such copies in a value by the nodes.
-
-An assignment keeps Python's aliasing: after `new = {s}` and `s.votes = new`, `new.add(peer)` must change
-`s.votes` too. So the variable then holds a `TrackedSet` that forwards to `new`, which is said to be
-*borrowed*. When the method has returned, the run writes the final content of `new` to the state.
+After `s.votes = new`, the variable holds a `TrackedSet` that forwards to the borrowed set `new`.
 """
 
 from __future__ import annotations
@@ -43,10 +33,7 @@ from dscheck.common.errors import ModelError
 
 
 class ObservedSet(NotAValue, Set[Any]):
-    """The reading methods of `set`, in terms of `in`, `len` and iteration. Operators return built-in sets.
-
-    `NotAValue` marks an object that must not be stored inside a value of the state.
-    """
+    """The reading methods of `set`, in terms of `in`, `len` and iteration. Operators return built-in sets."""
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Set):
@@ -161,9 +148,7 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
     _invalid_reason = (
         "a set variable, whose members differ from state to state; write frozenset(...) around it"
     )
-    """Explains the error if the set is used as a key."""
     _imitated_class = set
-    """The class that `isinstance` reports for it."""
 
     def __init__(self, collection: Collection, builtin: BorrowedSet | None = None) -> None:
         self._collection, self.builtin = collection, builtin
@@ -189,9 +174,7 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
     def _members(self, change_count: int, is_loop: bool) -> Iterator[Any]:
         """Yield the members, and raise if the set has changed since the iterator was created.
 
-        `is_loop` says that the model's code is starting a loop over the set. In `for p in s.votes if p.up`,
-        an element that is not up has no effect, whether or not it is a member. If the run can use such a
-        condition, `open_loop` returns an object that skips those elements, and otherwise None.
+        With `is_loop`, they go straight to a `Loop`, which may skip some.
         """
         if self._change_count == change_count:
             run, loop = self._run, None
@@ -216,7 +199,6 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         return f"<set {self._name}>" if current_run() is None else f"{{{', '.join(map(repr, self))}}}"
 
     def _can_hold(self, element: Any) -> bool:
-        """Return whether the set's annotation allows the element."""
         return self._collection.owner.layout.can_hold(self._collection, element)
 
     def _validate(self, elements: Iterable[Any]) -> list[Any]:
@@ -245,7 +227,6 @@ class TrackedSet(ObservedSet, Proxy, MutableSet[Any]):
         return TrackedSet(self._collection, BorrowedSet(members))
 
     def fill(self, members: Iterable[Any]) -> None:
-        """Replace the content by `members`."""
         members = self._validate(members)
         self.clear()
         self.update(members)

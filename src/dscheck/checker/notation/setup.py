@@ -5,14 +5,9 @@
         self.leader = choose(self.servers)
 
 This has two initial states, with the leaders s1 and s2, and `set_up` runs it three times. The first run is a
-*draft*. It finds the nodes and domains, which fix the layout: the places that a state has. Then `setup` runs
-once for each combination of choices. Every run must create the same nodes and ordinary attributes, and its
+draft. It finds the nodes and domains, which fix the layout. Then `setup` runs once for each combination of
+choices. Every run must create the same nodes and ordinary attributes (those that are not variables), and its
 assignments and messages are one initial state.
-
-A *place* holds one value of the state: a variable, an entry of a dict, or whether a set has some element. A
-*domain* lists the possible values of a type, as `self.domain(...)` declares them. *Ordinary attributes* are
-those that are not variables, such as `servers` if it is not declared with `var`; they are frozen after
-set-up. `values.key(x)` is a hashable key that is equal only for indistinguishable values, so 1 is not True.
 """
 
 from __future__ import annotations
@@ -77,7 +72,7 @@ def _set_up(model: Model, original_attributes: dict[str, Any]) -> None:
         # This is equal for equal states.
         identity = (numbers, values.key(start.sent), frozenset(start.orders))
         if identity in starts:
-            layout.repeated_starts.append(start)  # kept for the audit of models that apply `is` to values
+            layout.repeated_starts.append(start)
         else:
             starts[identity] = start
     layout.starts = list(starts.values())
@@ -147,7 +142,7 @@ def _enumerate_runs(
                 check_returns_none(name, cast(object, model.setup()))
                 run.list_globals()
             run.layout.globals.check()  # the run has restored an attribute that it changed through a variable
-        except Disabled:  # a `require` failed, or a `choose` had no options
+        except Disabled:
             pass
         else:
             yield run
@@ -267,11 +262,7 @@ class SetupRun(Run):
         self.check_same(f"the domain {name}", self.layout.domains.get(kind, declared), declared)
         self.domains[kind] = declared
 
-    # -- the Run interface: the model's code reaches variables and messages through these methods
-    #
-    # `view` reads a function of a value, such as `len(log)`, and `operate` updates a value, as `log.append`
-    # does. A search caches such functions by their `name`; set-up just calls them. A `Collection` is a set or
-    # dict, with a place for each possible member.
+    # -- the Run interface
 
     def read(self, place: Place) -> Any:
         return self.written[place] if place in self.written else self.layout.default(place)

@@ -53,7 +53,6 @@ class SourceFile:
         return next((node for node in classes if self._qualify(node) == cls.__qualname__), None)
 
     def _qualify(self, node: ast.ClassDef | ast.FunctionDef) -> str:
-        """Return the `__qualname__` that Python gives to a definition."""
         scope = self.definitions[node]
         if isinstance(scope, ast.Module):
             return node.name

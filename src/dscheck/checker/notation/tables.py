@@ -1,6 +1,6 @@
 """Tables: dict variables with a fixed set of keys, as in ``next: dict[Server, int] = var(each(1))``.
 
-Each key has its own *place* in the state, as if it were a separate variable. Reading the variable returns a
+Each key has its own place in the state, as if it were a separate variable. Reading the variable returns a
 `TrackedTable`, whose methods read and write only the places that they need:
 
     s.next[peer]                 reads one place
@@ -10,19 +10,6 @@ Each key has its own *place* in the state, as if it were a separate variable. Re
 
 The entries may be values, sets, lists, dicts or counters. One `EntryVariable` implements all of them, and
 takes the key as an argument. For dicts whose keys come and go, see dicts.py.
-
-A *run* is one execution of a model's method, during which the checker records the places that it reads. The
-fewer they are, the more states can reuse its result. The *owner* of a variable is the node or the model that
-has it. `owner.layout` has the keys of each table, and finds the place of a key or raises for an unknown one.
-
-A `TrackedTable` has two modes. Normally its entries are in the state. But after `d = {s1: 1, s2: 1}` and
-`s.next = d`, Python makes a later `d[s1] = 2` change `s.next` too. So the assignment calls `replaced_by`,
-which returns a table whose `builtin` refers to `d`, and that table reads and writes `d`. The dict is only
-*borrowed*: when the run ends, its entries are stored in the state, and the changes to the dict are undone,
-because it may be a global that later runs use too.
-
-A `NotAValue` cannot be a key or a member of a set. Its `_invalid_reason` ends the error message for such an
-attempt, and `isinstance` takes it for its `_imitated_class`.
 """
 
 from __future__ import annotations
@@ -196,11 +183,9 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
     def _iterate(self, has_key: bool, is_loop: bool) -> Iterator[Any]:
         """Yield the items if `has_key`, and otherwise the values.
 
-        `is_loop` means that the model's code is starting a loop over them. Entries that the loop's condition
-        rejects may then be skipped, since they cannot affect its result. In
-        `[p for p, n in s.next.items() if n > 2]`, the run then depends only on the fact that a skipped entry
-        is at most 2, and not on its value. `open_loop` finds the condition in the frame of the model's code,
-        and returns None if nothing can be skipped.
+        With `is_loop`, they go straight to a `Loop`, which may skip some. In `[p for p, n in s.next.items()
+        if n > 2]`, the run then depends only on the fact that a skipped entry is at most 2, and not on its
+        value.
         """
         loop = None
         if is_loop and self.builtin is None and current_run():
@@ -222,8 +207,8 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         if self.builtin is None:
             self._entries.set(self._owner, value, key)
         else:
-            # `coerce` validates the value. If it is a built-in container, such as a set, it is borrowed like
-            # the dict itself, so that the method's changes to it are undone when the run ends.
+            # `coerce` validates the value. A built-in container, such as a set, is borrowed like the dict
+            # itself.
             require_run(self._name).bindings.borrow(self._entries.coerce(self._owner, value, key))
             self.builtin.container[key] = value
 
@@ -301,7 +286,6 @@ class TrackedTable(Proxy, MutableMapping[Any, Any]):
         return self[key]
 
     def copy(self) -> dict[Any, Any]:
-        """Return the entries as a built-in dict."""
         return dict(self)
 
     def __copy__(self) -> dict[Any, Any]:

@@ -12,16 +12,10 @@ states are compared by the `key` of their values, never by a value's own ``==``:
 >>> (1, "a") == (True, "a"), key((1, "a")) == key((True, "a"))
 (True, False)
 
-The *canonical order* is a total order of all values that is the same in every process, unlike that of a set:
+The canonical order is a total order of all values that is the same in every process, unlike that of a set:
 
 >>> in_order({"b", 2, "a", 1})
 [1, 2, 'a', 'b']
-
-`inspect_type` reads an object without running its code. The object's *parts* are its attributes and its
-*content*, which is whatever else it holds, such as the items of a tuple. A class is *opaque* if it may hold
-data that cannot be read, as one written in C may. It is *trusted* if it is known to be valid, as an enum is.
-
-A `Ranked` object, such as a node of the model, equals only itself and is ordered by its number.
 """
 
 from __future__ import annotations
@@ -152,8 +146,7 @@ def in_order(elements: Iterable[Any]) -> list[Any]:
         if {*map(type, elements)} in _NATURALLY_ORDERED:
             return sorted(elements)
         return sorted(elements, key=order)
-    # The checker records what a method reads, and reuses its result for states that agree on that. Without
-    # `iter`, `list` would also read the size of a set variable.
+    # Without `iter`, `list` would also observe the size of a set variable.
     return list(iter(elements))
 
 
@@ -307,7 +300,6 @@ def _find_class_problem(cls: Any) -> str | None:
 
 
 def _suggest_replacement(cls: type) -> str:
-    """Suggest a replacement for an instance of an opaque class."""
     if hasattr(cls, "item"):  # a NumPy scalar, for example
         return "write x.item()"
     return "write tuple(...)" if hasattr(cls, "__iter__") else _WRITE_RECORD

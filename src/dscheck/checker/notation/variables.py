@@ -1,6 +1,6 @@
 """State variables: descriptors that forward reads and writes to the current run of a method (run.py).
 
-The initial value decides the kind of variable, and so how it is split into *places*, the cells of the state:
+The initial value decides the kind of variable, and so how it is split into places:
 
     var(0)              Variable            one place
     var(counter(0))     CounterVariable     one place, which can be incremented without reading it
@@ -11,13 +11,7 @@ The initial value decides the kind of variable, and so how it is split into *pla
     var({"a": 0})       TableVariable
 
 Reading a plain `Variable` returns its value, or the objects that it thaws to. Reading any other returns a
-*proxy*, which imitates the container, and reads from the state only what each of its methods needs. A direct
-run bypasses all this: the engine's `VariableBase` gives it built-in objects.
-
-A *run* is one execution of a step or property, and records which places it reads and writes. The `owner` of a
-variable is the model or a node. `owner.layout` gives the variable's place or, for a set or dict, the
-*collection* of its places. A `Target` identifies what can be assigned: one owner's variable, or one entry of
-a table.
+proxy. A direct run bypasses all this: the engine's `VariableBase` gives it built-in objects.
 
 Assignments of containers reach the state only when the method has returned; see held_objects.py.
 """
@@ -235,8 +229,6 @@ class ObjectVariable(Variable, ABC):
         run = current_run()
         if run is None:
             return self.make_tracked(owner, key)
-        # `run.cached` lists the model's functions with a cache, such as `lru_cache`. They must not read
-        # variables, because they would reuse one state's result in other states.
         if run.cached:
             reject_cached_caller(run.cached, self._target(owner, key))
         if key is None and self._is_real(run, owner):
@@ -267,20 +259,15 @@ class ObjectVariable(Variable, ABC):
         return False
 
     def is_buffered(self, owner: Any, key: Hashable) -> bool:
-        """Return whether the changes of its own proxy reach the state only through `prepare_write`."""
         return False
 
     def coerce(self, owner: Any, value: Any, key: Hashable = None) -> Any:
         return self.make_tracked(owner, key).replaced_by(value)
 
     def parts(self, owner: Any, held: Any) -> Iterable[tuple[Target, Any]]:
-        """Return the objects nested in `held`, each with its target."""
         return ()
 
     def _target(self, owner: Any, key: Hashable) -> Target:
-        """Return the target. Its last field is `values.key(key)`, which distinguishes keys such as 1 and
-        True.
-        """
         return Target(owner, self, key, None if key is None else values.key(key))
 
     @abstractmethod
@@ -293,8 +280,6 @@ class ObjectVariable(Variable, ABC):
 
 
 class SetVariable(ObjectVariable):
-    """A set, with one boolean place for each possible member."""
-
     def make_tracked(self, owner: Any, key: Hashable = None) -> TrackedSet:
         return TrackedSet(owner.layout.collection(owner, self.name, key))
 
@@ -307,8 +292,6 @@ class SetVariable(ObjectVariable):
 
 
 class DictVariable(ObjectVariable):
-    """A dict whose keys come and go, with one place for each key that it has had."""
-
     def __init__(self, initial: dict[Any, Any], durable: bool) -> None:
         super().__init__((), durable)
         self.initial = unpack(pack(initial, _INITIAL))
@@ -350,8 +333,6 @@ class DictVariable(ObjectVariable):
 
 
 class TableVariable(ObjectVariable):
-    """A dict with fixed keys. Each entry has the places of a variable of its kind."""
-
     def __init__(self, entries: Variable, declared: dict[Any, Variable] | None = None) -> None:
         super().__init__((), entries.durable)
         self.initial, self.holds_counters = entries.initial, isinstance(entries, CounterVariable)
@@ -403,8 +384,6 @@ class TableVariable(ObjectVariable):
 
 
 class CounterVariable(ObjectVariable):
-    """An int that can be increased and compared without reading its value."""
-
     holds_counters = True
 
     def get(self, owner: Any, key: Hashable = None) -> Any:
@@ -415,7 +394,6 @@ class CounterVariable(ObjectVariable):
 
     def make_tracked(self, owner: Any, key: Hashable = None) -> Counter:
         place = owner.layout.place(owner, self.name, key)
-        # The counter stands for the value at this place plus 0. An increment changes only that offset.
         return Counter(place, place, 0)
 
     def prepare_write(self, owner: Any, held: Counter, key: Hashable = None) -> Write:
@@ -423,8 +401,6 @@ class CounterVariable(ObjectVariable):
 
 
 class SequenceVariable(ObjectVariable):
-    """A list or deque, stored as one value. A run observes only the results of the methods that it calls."""
-
     def __init__(self, initial: list[Any] | deque[Any], durable: bool) -> None:
         super().__init__((), durable)
         self.initial = Items(tuple(pack(item, _INITIAL) for item in initial))

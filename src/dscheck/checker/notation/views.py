@@ -7,9 +7,6 @@
 With this view, the states (written=3, replicated=2) and (written=4, replicated=3) count as one, so the search
 can end although both numbers grow forever. This module evaluates such methods to hashable keys;
 rules/reduction/quotient.py merges the states.
-
-A *key* is a hashable form of a value that is equal exactly if the values are. The *current run* is the
-execution of model code that the checker has started, and supplies the state. A `Declared` is a marked method.
 """
 
 from __future__ import annotations
@@ -63,7 +60,7 @@ def evaluate_view(declared: Declared, model: Model, args: Sequence[Any]) -> Hash
     try:
         with user_code(declared):
             value = _freeze(declared.call(model, *args))
-    except Disabled:  # raised by a false require(...)
+    except Disabled:
         raise ModelError(f"{declared}: require(...) is for actions; every state needs a view") from None
     except ModelError:
         raise
@@ -88,7 +85,6 @@ def evaluate_message_view(model: Model, message: Message) -> Hashable:
 
     A message to which no view applies stands for itself.
     """
-    # A view of messages has the classes that it applies to in its option `messages`.
     methods = (
         method for method in model.declared(VIEW) if isinstance(message, method.options.get("messages", ()))
     )
