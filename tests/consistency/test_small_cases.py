@@ -12,11 +12,15 @@ import pytest
 
 from consistency.builders import build_sequential
 from dscheck import DscheckError, Verdict, verify
-from dscheck.consistency.definitions.isolation_levels import LEVELS, canonicalize, find_violated_levels
+from dscheck.consistency.definitions.isolation_levels import (
+    ELLE_NAMES,
+    LEVELS,
+    canonicalize,
+    find_violated_levels,
+)
 from dscheck.consistency.findings import VALID_RESULTS, report_finding
 from dscheck.consistency.interpretation.datatypes import build_specification
 from dscheck.consistency.interpretation.extras import build_call
-from dscheck.consistency.interpretation.workloads import ELLE_NAMES
 from dscheck.consistency.isolation.registers.cycles import Link, classify_cycle
 from dscheck.consistency.linearizability import witness
 from dscheck.histories.history import Finding

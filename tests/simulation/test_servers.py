@@ -213,8 +213,7 @@ def test_own_restart_is_refused_with_crashes() -> None:
         ("etcd --simulate --workload revisions", "its watches need threads"),
         ("etcd --simulate --reads stale", "etcd has no level 'stale'"),
         ("etcd --simulate --processes 2", "--processes cannot be combined with --simulate"),
-        ("etcd --consistency causal", "--consistency needs --simulate"),
-        ("etcd --verify --consistency causal", "`dscheck verify FOLDER --consistency LEVEL`"),
+        ("etcd --simulate --consistency linearisible --consistency causal", "linearisible"),
         ("etcd --fault partition", "--fault partition needs --simulate"),
     ],
 )

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import fields
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
 
 from dscheck.common.formatting import join_with_or
 
@@ -37,9 +37,12 @@ class Option(NamedTuple):
 
     section: str
     """The heading under which the help lists it."""
-    kind: Literal["flag", "switch", "choice", "integer", "duration", "size", "folder", "text"]
+    kind: Literal[
+        "flag", "switch", "choice", "integer", "number", "duration", "size", "file", "folder", "text"
+    ]
     """A flag is `--name` alone. A switch is `--name/--no-name`, and its field is None if neither is given.
-    The other kinds take a value: a choice takes one of `choices`, and a size is in bytes, as in `2G`."""
+    The other kinds take a value: a choice takes one of `choices`, and a number is above 0, and a size is
+    in bytes, as in `2G`."""
     help: str
     flags: tuple[str, ...] = ()
     """All its spellings on the command line, whatever its kind. By default it has one, the field's name."""
@@ -56,42 +59,12 @@ class Option(NamedTuple):
     """The cases in which it has no effect, such as `{"walks": False}`. The command then prints a warning."""
     disables: tuple[str, ...] = ()
     """The options, by name or by section, that have no effect if this one is given."""
+    default_text: str = ""
+    """The default in words, for the help, if it is not the field's value."""
 
-
-# The options that several commands share.
-DEPTH: Final = Option("Limits", "integer", "Maximum search depth, in steps.", minimum=0)
-TIME: Final = Option(
-    "Limits", "duration", "Time limit, such as 90s, 5m or 2h. Reaching it makes the verdict undecided."
-)
-MEMORY: Final = Option(
-    "Limits", "size", "Memory limit, such as 500M or 2G.  [default: 80% of available memory]"
-)
-WORKERS: Final = Option(
-    "Limits",
-    "integer",
-    "Number of parallel searches.  [default: one per core]",
-    flags=("--workers", "--jobs"),
-    maximum=1024,
-)
-CLUSTER: Final = Option(
-    "Limits",
-    "text",
-    "Run on a Ray cluster: HOST:PORT of its head, auto (the running one) or local (start one on this "
-    "machine).",
-    metavar="ADDRESS",
-)
-ALLOW_VACUOUS: Final = Option(
-    "Checks",
-    "flag",
-    "Report 'holds' instead of 'undecided' when the run tested nothing, or when ignored input could hide a "
-    "violation.",
-)
-STRICT: Final = Option(
-    "Checks",
-    "flag",
-    "Report 'undecided' instead of 'holds' after any warning, or if any input was neither used nor "
-    "explicitly ignored.",
-)
+    def adapt(self, remark: str = "", **changes: Any) -> Option:
+        """Return a shared option as one command has it. The remark follows its help, which stays."""
+        return self._replace(help=f"{self.help} {remark}".rstrip(), **changes)
 
 
 def from_arguments(request_type: type[_Request], arguments: Mapping[str, Any], **overrides: Any) -> _Request:

@@ -13,6 +13,7 @@ either of the two newest versions, and `k=1` allows only the newest.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from typing import Final
@@ -100,6 +101,8 @@ REGISTER_IMPLICATIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "bounded-staleness:k=1": (*IMPLICATIONS["bounded-staleness:k=1"], "linearizable"),
 }
 """The same for single-register operations, where always reading the newest version is linearizability."""
+_LEVEL_SEPARATOR: Final = re.compile(r",(?!\s*\w+=)")
+"""A comma, unless it separates the bounds of one level, as in `bounded-staleness:k=2,t=1s`."""
 
 
 def resolve(name: str) -> tuple[str, Family]:
@@ -125,6 +128,22 @@ def resolve(name: str) -> tuple[str, Family]:
     all_names = [level for family_names in NAMES.values() for level in family_names]
     similar = spelling.similar_names(plain, [*all_names, *ALIASES, *databases.list_names()])
     raise DscheckError(f"unknown consistency level {name!r}. {spelling.suggest(plain, similar or all_names)}")
+
+
+def split_levels(texts: str | Iterable[str]) -> tuple[str, ...]:
+    """Return the names in texts such as "causal,serializable". Raises DscheckError for an unknown one."""
+    names = []
+    for text in [texts] if isinstance(texts, str) else texts:
+        try:
+            resolve(text)
+        except DscheckError:
+            parts = [part.strip() for part in _LEVEL_SEPARATOR.split(text)]
+            for part in parts:
+                resolve(part)
+            names += parts
+        else:
+            names.append(text)
+    return tuple(names)
 
 
 def list_implied(level: str) -> set[str]:

@@ -8,14 +8,8 @@ from typing import Annotated, Any
 
 from dscheck.common.account import Account, check_strictness
 from dscheck.common.cluster import Cluster
-from dscheck.common.options import (
-    ALLOW_VACUOUS,
-    CLUSTER,
-    MEMORY,
-    STRICT,
-    TIME,
-    Option,
-)
+from dscheck.common.options import Option
+from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, CONSISTENCY, DISK, MEMORY, STRICT, TIME
 from dscheck.histories.reading import Source
 from dscheck.specifications.specification import Specification
 
@@ -32,19 +26,15 @@ class Request:
     model: Annotated[
         str | Specification | None,
         Option(
-            "Checks", "text", "Data type, such as cas-register, queue or ./mine.py:Spec.  [default: detected]"
+            "Checks",
+            "text",
+            "Data type, such as cas-register, queue or ./mine.py:Spec.",
+            default_text="detected",
         ),
     ] = None
     consistency: Annotated[
         Sequence[str],
-        Option(
-            "Checks",
-            "text",
-            "Check only this level, such as linearizable or postgres:repeatable-read; repeatable.  "
-            "[default: the usual levels of the data type]",
-            metavar="LEVEL",
-            is_repeatable=True,
-        ),
+        CONSISTENCY.adapt(default_text="the usual levels of the data type"),
     ] = ()
     initial: Annotated[
         Any,
@@ -59,14 +49,7 @@ class Request:
     """The time limit, in seconds."""
     memory: Annotated[int | None, MEMORY] = None
     """The memory limit, in bytes."""
-    disk: Annotated[
-        Source | None,
-        Option(
-            "Limits",
-            "folder",
-            "Check linearizability of a history that does not fit in memory, using DIR for temporary files.",
-        ),
-    ] = None
+    disk: Annotated[Source | None, DISK.adapt("Only linearizability is then checked.")] = None
     cluster: Annotated[str | Cluster | None, CLUSTER] = None
     """The cluster of machines that checks the history, in partitions."""
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False

@@ -65,6 +65,7 @@ from dscheck.consistency.levels import (
     resolve,
     select_strongest,
     select_weakest,
+    split_levels,
 )
 from dscheck.consistency.out_of_core.verify import verify_out_of_core
 from dscheck.consistency.readings import check_readings
@@ -147,7 +148,7 @@ def verify(
     request = from_arguments(
         Request,
         locals(),
-        consistency=[consistency] if isinstance(consistency, str) else consistency,
+        consistency=split_levels(consistency),
         reader_options={name: value for name, value in options.items() if value is not None},
     )
     with size_limits(max_line, max_size):

@@ -7,7 +7,6 @@ in, and is otherwise a user's file.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
@@ -16,8 +15,7 @@ from tempfile import NamedTemporaryFile
 from typing import Final
 
 from dscheck.common.errors import DscheckError
-from dscheck.consistency.interpretation.workloads import ELLE_NAMES
-from dscheck.consistency.levels import DURABLE, resolve
+from dscheck.consistency.levels import DURABLE, resolve, split_levels
 from dscheck.consistency.replication import availability
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
@@ -26,8 +24,6 @@ from dscheck.histories.history import History
 from dscheck.simulation.clients import Clients
 from dscheck.simulation.workloads import WORKLOADS, WorkloadFactory
 
-_LEVEL_SEPARATOR: Final = re.compile(r",(?!\w+=)")
-"""A comma, unless it separates the parameters of one level, as in `bounded-staleness:k=2,t=1s`."""
 _SAMPLE_STEPS: Final = 50
 """The length of the trial history with which `resolve_levels` tests whether a level applies."""
 
@@ -67,8 +63,7 @@ def choose_levels(workload_factory: WorkloadFactory, consistency: Sequence[str])
 
 
 def _parse_levels(texts: Sequence[str]) -> list[str]:
-    names = (name.strip() for text in texts if text for name in _LEVEL_SEPARATOR.split(text))
-    return [resolve(ELLE_NAMES.get(name.lower(), name))[0] for name in names]
+    return [resolve(name)[0] for name in split_levels(filter(None, texts))]
 
 
 def _record_sample(workload_factory: WorkloadFactory) -> History:

@@ -17,6 +17,7 @@ decide its verdict. The *default levels* are those that `verify` checks if none 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -33,7 +34,14 @@ from dscheck.consistency.durability.check import Durability, check_durability
 from dscheck.consistency.findings import CRASH_FREE
 from dscheck.consistency.interpretation.passes import interpret
 from dscheck.consistency.level_result import INTERRUPT_REASON, LevelResult, mark_unchecked
-from dscheck.consistency.levels import DURABLE, IMPLICATIONS, resolve, select_strongest, select_weakest
+from dscheck.consistency.levels import (
+    DURABLE,
+    IMPLICATIONS,
+    resolve,
+    select_strongest,
+    select_weakest,
+    split_levels,
+)
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
 from dscheck.consistency.verify import verify
@@ -77,10 +85,10 @@ def check_run(
     run: Path | History,
     system: type[System],
     level: str,
-    workload_level: str = "",
+    requested: str | Sequence[str] = (),
     seconds: float | None = None,
 ) -> Verification:
-    """Check a run at the workload's level if it has one, or else at the system's `level`.
+    """Check a run at the `requested` consistency levels if there are any, or else at the system's `level`.
 
     In the second case the default levels are reported too. They determine the verdict only if `level` cannot
     be checked, and a remark then gives the reason.
@@ -89,20 +97,21 @@ def check_run(
     """
     history = run if isinstance(run, History) else read(run)
     limit = _BASE_SECONDS + _SECONDS_PER_OPERATION * len(history) if seconds is None else seconds
-    if workload_level and resolve(workload_level)[0] == DURABLE:
-        return verify(history, consistency=[DURABLE], time=limit)
-    durability = _check_durability(history, workload_level or find_consistency_name(system, level))
+    names = split_levels(requested or ())
+    if any(resolve(name)[0] == DURABLE for name in names):
+        return verify(history, consistency=names, time=limit)
+    durability = _check_durability(history, names or [find_consistency_name(system, level) or "linearizable"])
     if durability.violation:  # it already decides the verdict, so the other checks get little time
         limit = min(limit, _choose_side_limit(history))
     # The hint says that the final reads cover all data. If it stayed set, each call of `verify` would repeat
     # the comparison above.
     history = replace(history, hints={**history.hints, WHOLE_FINAL_READS: False})
-    if workload_level:
-        result = verify(history, consistency=[workload_level], time=limit)
+    if names:
+        result = verify(history, consistency=names, time=limit)
     else:
         result = _check_level(history, system, level, limit)
     result = durability.add_to(result)
-    if not workload_level and result.verdict is not Verdict.VIOLATED:
+    if not names and result.verdict is not Verdict.VIOLATED:
         result = _include_divergence(result, history, limit)
     if result.verdict is Verdict.UNDECIDED and result.seconds >= limit:
         remark = f"the time limit of {round(limit, 2):g} s was reached: raise --time, or use `dscheck verify`"
@@ -110,14 +119,14 @@ def check_run(
     return result
 
 
-def _check_durability(history: History, name: str | None) -> Durability:
-    """Compare the final reads with the acknowledged writes. `name` is the consistency level.
+def _check_durability(history: History, names: Sequence[str]) -> Durability:
+    """Compare the final reads with the acknowledged writes. `names` are the consistency levels.
 
     That needs complete reads, and `record` marks reads as final only if they are.
     """
     if history.final is None:
         return Durability()
-    return check_durability(interpret(history, Request()), [resolve(name or "linearizable")[0]])
+    return check_durability(interpret(history, Request()), [resolve(name)[0] for name in names])
 
 
 def _choose_side_limit(history: History) -> float:

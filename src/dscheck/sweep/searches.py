@@ -20,17 +20,9 @@ from dscheck.checker.notation.model import Model
 from dscheck.common.cluster import connected
 from dscheck.common.jobs import Sources, ThreadPool
 from dscheck.common.option_names import qualify_flag
-from dscheck.common.options import (
-    ALLOW_VACUOUS,
-    CLUSTER,
-    DEPTH,
-    MEMORY,
-    STRICT,
-    TIME,
-    WORKERS,
-    Option,
-)
+from dscheck.common.options import Option
 from dscheck.common.resources import default_workers
+from dscheck.common.shared_options import ALLOW_VACUOUS, CLUSTER, DEPTH, INTO, MEMORY, STRICT, TIME, WORKERS
 from dscheck.common.text import Line
 from dscheck.sweep.cache import load_or_run
 from dscheck.sweep.runner import ClusterRunner, Job, LocalRunner
@@ -56,9 +48,7 @@ class SweepRequest:
     cluster: Annotated[str | None, CLUSTER] = None
     into: Annotated[
         Path | None,
-        Option(
-            "Output", "folder", "Cache results in DIR, and skip a search if its source files are unchanged."
-        ),
+        INTO.adapt("A later sweep skips a search whose source files are unchanged."),
     ] = None
 
 

@@ -6,9 +6,18 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Annotated, Any, Final, Literal
 
-from dscheck.checker.search.request import PROPERTIES
 from dscheck.common.limits import Progress
-from dscheck.common.options import ALLOW_VACUOUS, DEPTH, MEMORY, STRICT, TIME, Option
+from dscheck.common.options import Option
+from dscheck.common.shared_options import (
+    ALLOW_VACUOUS,
+    DEPTH,
+    FORMAT,
+    MAPPING,
+    MEMORY,
+    PROPERTIES,
+    STRICT,
+    TIME,
+)
 from dscheck.histories.sources.records import ReadOptions
 from dscheck.trace_validation.inputs.logs import FORMATS, Source
 
@@ -31,18 +40,13 @@ class FollowOptions:
     ] = None
     properties: Annotated[
         Collection[str] | None,
-        PROPERTIES._replace(help="Check only this invariant along the log; repeatable."),
+        PROPERTIES,
     ] = None
     allow_vacuous: Annotated[bool, ALLOW_VACUOUS] = False
     strict: Annotated[bool, STRICT] = False
     mapping: Annotated[
         Callable[..., Any] | Literal["none"] | None,
-        Option(
-            "Logs",
-            "text",
-            "Python file with a @mapping function, which translates log records to model steps.",
-            metavar="FILE",
-        ),
+        MAPPING.adapt("It is marked with @mapping, and returns steps of the model.", section="Logs"),
     ] = None
     hidden: Annotated[
         Collection[str] | None,
@@ -110,13 +114,7 @@ class FollowOptions:
     ] = None
     format: Annotated[
         str | None,
-        Option(
-            "Logs",
-            "choice",
-            "Format of the logs.  [default: detected]",
-            flags=("--format", "--from"),
-            choices=FORMATS,
-        ),
+        FORMAT.adapt(section="Logs", choices=FORMATS),
     ] = None
     max_steps: Annotated[
         int,
@@ -124,9 +122,7 @@ class FollowOptions:
             "Limits", "integer", "Stop as undecided after trying N steps without getting further in the log."
         ),
     ] = DEFAULT_MAX_STEPS
-    depth: Annotated[
-        int | None, DEPTH._replace(help="Maximum length of a story's run.", no_effect=({"story": False},))
-    ] = None
+    depth: Annotated[int | None, DEPTH.adapt("This limits a story.", no_effect=({"story": False},))] = None
     time: Annotated[float | None, TIME] = None
     memory: Annotated[int | None, MEMORY] = None
 

@@ -16,14 +16,6 @@ from dscheck.checker.mutation.report import MutationReport
 from dscheck.checker.mutation.trial import Task, Trial
 from dscheck.checker.notation.model import Model
 from dscheck.checker.search.request import (
-    AUDIT,
-    DEADLOCK,
-    DISK,
-    ENGINE,
-    LAYERS,
-    PROPERTIES,
-    STATES,
-    SYMMETRY,
     Audit,
     Engine,
     Symmetry,
@@ -37,18 +29,25 @@ from dscheck.common.formatting import plural
 from dscheck.common.interrupts import interruptible
 from dscheck.common.jobs import require_importable
 from dscheck.common.limits import Progress
-from dscheck.common.options import (
+from dscheck.common.options import from_arguments, require_positive
+from dscheck.common.resources import default_workers
+from dscheck.common.shared_options import (
     ALLOW_VACUOUS,
+    AUDIT,
     CLUSTER,
+    DEADLOCK,
     DEPTH,
+    DISK,
+    ENGINE,
+    LAYERS,
     MEMORY,
+    PROPERTIES,
+    STATES,
     STRICT,
+    SYMMETRY,
     TIME,
     WORKERS,
-    from_arguments,
-    require_positive,
 )
-from dscheck.common.resources import default_workers
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,9 +65,8 @@ class MutationRequest:
     depth: Annotated[int | None, DEPTH] = None
     states: Annotated[
         int | None,
-        STATES._replace(
-            help="Stop each search as undecided after N states.  "
-            "[default: 10 times the states of the unchanged model, plus 1,000]"
+        STATES.adapt(
+            "This limits each search.", default_text="10 times the states of the unchanged model, plus 1,000"
         ),
     ] = None
     time: Annotated[float | None, TIME] = None

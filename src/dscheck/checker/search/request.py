@@ -28,21 +28,29 @@ from dscheck.checker.rules.direct.policy import Direct
 from dscheck.common.account import Omission, check_strictness
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
-from dscheck.common.options import (
-    ALLOW_VACUOUS,
-    CLUSTER,
-    DEPTH,
-    MEMORY,
-    STRICT,
-    TIME,
-    WORKERS,
-    Option,
-    OptionError,
-    from_arguments,
-    require_choice,
-    require_positive,
-)
+from dscheck.common.options import Option, OptionError, from_arguments, require_choice, require_positive
 from dscheck.common.resources import default_memory
+from dscheck.common.shared_options import (
+    ALL_STEPS,
+    ALLOW_VACUOUS,
+    AUDIT,
+    CLUSTER,
+    DEADLOCK,
+    DEPTH,
+    DISK,
+    ENGINE,
+    LAYERS,
+    MEMORY,
+    PROPERTIES,
+    SEED,
+    STATES,
+    STRICT,
+    SYMMETRY,
+    TIME,
+    VERBOSE,
+    WALKS,
+    WORKERS,
+)
 
 Audit = Literal["sample", "all", "none"]
 Engine = Literal["explicit", "symbolic", "auto"]
@@ -54,41 +62,6 @@ DEFAULT_INTERVAL_SECONDS: Final = 600.0
 UNLIMITED_WALKS: Final = 10**15
 """The value of `--walks` without a number: so many that only a limit or Ctrl-C ends them."""
 
-# These options are shared with other commands.
-STATES: Final = Option(
-    "Limits", "integer", "Stop as undecided after N states.", flags=("--states", "--limit")
-)
-PROPERTIES: Final = Option(
-    "Checks", "text", "Check only this property; repeatable.", flags=("--property",), is_repeatable=True
-)
-DEADLOCK: Final = Option(
-    "Checks",
-    "switch",
-    "Report a state with no enabled action as a deadlock, unless an @ends method marks it as terminal.  "
-    "[default: on if the model has an @ends method]",
-)
-AUDIT: Final = Option(
-    "Checks",
-    "choice",
-    "How many of the model's method calls to repeat, to detect undeclared state and nondeterminism.",
-)
-ENGINE: Final = Option(
-    "Engines",
-    "choice",
-    "Explicit-state search, symbolic search (decision diagrams), or both in parallel (auto).",
-)
-LAYERS: Final = Option(
-    "Engines",
-    "switch",
-    "With the symbolic engine, search breadth-first instead of using the saturation algorithm.  "
-    "[default: on with --depth, --states, --coverage or a @bound]",
-)
-SYMMETRY: Final = Option("Engines", "choice", "Symmetry reduction over interchangeable nodes.")
-DISK: Final = Option("Limits", "folder", "Spill states to DIR when memory runs out.")
-VERBOSE: Final = Option("Output", "flag", "Print the full first and last state of a counterexample.")
-ALL_STEPS: Final = Option(
-    "Output", "flag", "Print a long counterexample without folding its repeated rounds."
-)
 _NO_WALKS: Final = {"walks": False}
 _SYMBOLIC: Final = {"engine": ("symbolic",)}
 """Cases for `no_effect`: `walks` is not given; the engine is the symbolic one."""
@@ -102,16 +75,13 @@ class Request:
     """
 
     depth: Annotated[int | None, DEPTH] = None
-    states: Annotated[int | None, STATES] = None
+    states: Annotated[int | None, STATES.adapt("The verdict is then undecided.")] = None
     time: Annotated[float | None, TIME] = None
     memory: Annotated[int | None, MEMORY] = None
     walks: Annotated[
         int | None,
-        Option(
-            "Random walks",
-            "integer",
-            "Take N random walks instead of searching exhaustively. Without N, walk until --time is up "
-            "or Ctrl-C is pressed.",
+        WALKS.adapt(
+            "They replace the exhaustive search. Without N, walk until --time is up or Ctrl-C is pressed.",
             metavar="[N]",
         ),
     ] = None
@@ -120,11 +90,9 @@ class Request:
     ] = 100
     seed: Annotated[
         int,
-        Option(
-            "Random walks",
-            "integer",
-            "Random seed of the walks, and of the audit's sample.",
-            minimum=0,
+        SEED.adapt(
+            "They are those of the walks, and of the audit's sample.",
+            section="Random walks",
             no_effect=({"audit": ("none",), **_NO_WALKS},),
         ),
     ] = 0
@@ -218,7 +186,7 @@ class RunOptions:
     """The options of `explore` that do not change the result: where the search runs, and what it saves."""
 
     workers: Annotated[
-        int | None, WORKERS._replace(help="Worker threads.  [default: all cores]", no_effect=(_SYMBOLIC,))
+        int | None, WORKERS.adapt("The result does not depend on it.", no_effect=(_SYMBOLIC,))
     ] = None
     checkpoint: Annotated[
         str | PathLike[str] | None,
@@ -234,11 +202,11 @@ class RunOptions:
             no_effect=({"checkpoint": False},),
         ),
     ] = DEFAULT_INTERVAL_SECONDS
-    cluster: Annotated[str | Cluster | None, CLUSTER._replace(section="Long searches")] = None
+    cluster: Annotated[str | Cluster | None, CLUSTER.adapt(section="Long searches")] = None
     profile: Annotated[
         bool, Option("Output", "flag", "Print the time that each method of the model took.")
     ] = False
-    verbose: Annotated[bool, VERBOSE] = False
+    verbose: Annotated[bool, VERBOSE.adapt("They include the whole first and last state.")] = False
     all_steps: Annotated[bool, ALL_STEPS] = False
 
 

@@ -33,8 +33,10 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.signatures import may_be_own_output
+from dscheck.common import shared_options
 from dscheck.common.account import Account
-from dscheck.common.options import ALLOW_VACUOUS, STRICT, Option, from_arguments
+from dscheck.common.options import Option, from_arguments
+from dscheck.common.shared_options import ALLOW_VACUOUS, DEPTH, FAULT, SEED, STRICT, WALKS
 from dscheck.testing.model_based.accounting import list_possible_faults
 from dscheck.testing.model_based.check import Compare, check_conformance
 from dscheck.testing.model_based.cover import CoverKind, CoverOptions
@@ -47,8 +49,8 @@ from dscheck.testing.model_based.walker import FAULTS, Guard, ModelWalker
 _PROGRAM: Final = "dscheck.program"
 """The key in `Context.meta` of the words after `--`."""
 _outputs = Outputs(
-    Output("json", "Write the full result as JSON.", JSON),
-    Output("html", "Write an HTML page, with a sequence diagram of a failure.", HTML),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.HTML, HTML),
     other_outputs=["itf"],
 )
 
@@ -73,28 +75,20 @@ class ConformRequest:
             "Steps of all covering runs together. Beyond it, the covered share is reported.",
         ),
     ] = 20_000
-    depth: Annotated[int | None, Option("Runs", "integer", "Maximum length of a run.")] = None
-    walks: Annotated[int, Option("Runs", "integer", "Random runs of PROGRAM after the cover.", minimum=0)] = (
-        100
-    )
+    depth: Annotated[int | None, DEPTH.adapt(section="Runs", minimum=1)] = None
+    walks: Annotated[int, WALKS.adapt("They follow the cover.", section="Runs", minimum=0)] = 100
     seed: Annotated[
         int,
-        Option("Runs", "integer", "Seed of the random runs.", minimum=None, no_effect=({"walks": ("0",)},)),
+        SEED.adapt(minimum=None, no_effect=({"walks": ("0",)},)),
     ] = 0
     faults: Annotated[
         tuple[str, ...],
-        Option(
-            "Runs",
-            "choice",
-            f"Take this fault of the model as a step; repeatable. One of {', '.join(FAULTS)}.",
-            flags=("--fault",),
-            choices=FAULTS,
-            metavar="NAME",
-            is_repeatable=True,
+        FAULT.adapt(
+            f"It is a step of the model, and one of: {', '.join(FAULTS)}.", section="Runs", choices=FAULTS
         ),
     ] = ()
-    allow_vacuous: Annotated[bool, ALLOW_VACUOUS._replace(section="Runs")] = False
-    strict: Annotated[bool, STRICT._replace(section="Runs")] = False
+    allow_vacuous: Annotated[bool, ALLOW_VACUOUS.adapt(section="Runs")] = False
+    strict: Annotated[bool, STRICT.adapt(section="Runs")] = False
     allows: Annotated[
         bool,
         Option("Adapter", "flag", "After each step, ask PROGRAM which actions and messages it would accept."),
@@ -133,7 +127,12 @@ class ConformCommand(ModelCommand):
         return [*super().collect_usage_pieces(ctx), "[-- PROGRAM [ARG]...]"]
 
 
-@click.command(cls=ConformCommand, no_args_is_help=True, context_settings={"allow_extra_args": True})
+@click.command(
+    cls=ConformCommand,
+    no_args_is_help=True,
+    main_options=("--fault", "--allows", "--budget", "--html"),
+    context_settings={"allow_extra_args": True},
+)
 @model_arguments("Runs")
 @request_options(ConformRequest, seed={"show_default": False})
 @_outputs

@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from dscheck.cli.memory import default_memory_limit
+from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.histories import format_account, options_as_flags, read_history, reading_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show, write_stream
@@ -18,6 +19,7 @@ from dscheck.common.files import back_up
 from dscheck.common.formatting import plural
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
+from dscheck.common.shared_options import FORCE
 from dscheck.common.text import Line
 from dscheck.histories.history import History
 from dscheck.histories.reading import formats
@@ -34,7 +36,9 @@ def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) ->
         ctx.exit()
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(
+    cls=SectionedCommand, no_args_is_help=True, main_options=("--to", "--format", "--mapping", "--lossy")
+)
 @click.argument(
     "source", nargs=-1, required=True, type=click.Path(exists=True, allow_dash=True, path_type=Path)
 )
@@ -42,7 +46,7 @@ def _list_formats(ctx: click.Context, _: click.Parameter, is_requested: bool) ->
 @reading_options
 @option("Output", "--to", metavar="FORMAT", help="Format of TARGET.  [default: from its file name]")
 @option("Output", "--lossy", is_flag=True, help="Convert even if information is lost, and list the losses.")
-@option("Output", "--force", is_flag=True, help="Replace an existing TARGET, without a backup.")
+@derive_option("force", FORCE.adapt("No backup is made."), default=False)
 @option(
     "Output",
     "--formats",

@@ -32,13 +32,17 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import DIAGRAMS, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
 from dscheck.cli.size_advice import advise_larger_sizes, advise_walks, warn_if_too_large
-from dscheck.common.options import OptionError
+from dscheck.common import shared_options
+from dscheck.common.options import Option, OptionError
 
 _outputs = Outputs(
-    Output("json", "Write the full result as JSON.", JSON),
+    Output(shared_options.JSON, JSON),
     *DIAGRAMS,
-    Output("sarif", "Write a SARIF report.", "dscheck.checker.search.reports.sarif:render_sarif"),
-    Output("junit", "Write a JUnit XML report.", "dscheck.checker.search.reports.junit:render_junit"),
+    Output(
+        Option("Output", "file", "Write a SARIF report.", flags=("--sarif",)),
+        "dscheck.checker.search.reports.sarif:render_sarif",
+    ),
+    Output(shared_options.JUNIT, "dscheck.checker.search.reports.junit:render_junit"),
 )
 
 
@@ -56,7 +60,11 @@ class _ExploreCommand(ModelCommand):
         return super().parse_args(ctx, completed)
 
 
-@click.command(cls=_ExploreCommand, no_args_is_help=True)
+@click.command(
+    cls=_ExploreCommand,
+    no_args_is_help=True,
+    main_options=("--depth", "--time", "--property", "--walks", "--html", "--verbose"),
+)
 @model_arguments("Checks")
 @model_request_options(Request)
 @_outputs

@@ -29,6 +29,7 @@ from dscheck.cli.options.models import (
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import format_search_progress, progress_line, progress_option
+from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration
 from dscheck.common.mappings import load_mapping, split_reference
 from dscheck.trace_validation.follow import follow as follow_model
@@ -39,12 +40,10 @@ from dscheck.trace_validation.result import Validation
 # The options for output files, such as `--json`. A string "module:function" names the function that renders
 # the result.
 _outputs = Outputs(
-    Output("json", "Write the full result as JSON.", JSON),
-    Output("html", "Write an HTML page with a sequence diagram of the last steps.", HTML),
-    Output("junit", "Write a JUnit XML report.", "dscheck.cli.commands.follow:render_junit"),
-    Output(
-        "itf", "Write the whole run in the Informal Trace Format.", "dscheck.cli.commands.follow:render_itf"
-    ),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.JUNIT, "dscheck.cli.commands.follow:render_junit"),
+    Output(shared_options.ITF, "dscheck.cli.commands.follow:render_itf"),
 )
 
 
@@ -59,7 +58,11 @@ class _FollowCommand(ModelCommand):
         return {**ctx.params, "mapping": find_mapping(get_model(ctx))} if has_neither else ctx.params
 
 
-@click.command(cls=_FollowCommand, no_args_is_help=True)
+@click.command(
+    cls=_FollowCommand,
+    no_args_is_help=True,
+    main_options=("--mapping", "--hidden", "--order-by", "--story", "--html"),
+)
 @model_arguments("Checks")
 @click.argument("logs", metavar="[LOG]...", nargs=-1, type=click.Path(path_type=Path))
 @model_request_options(FollowOptions)

@@ -8,7 +8,6 @@ import click
 
 from dscheck.checker.search.explore import explore as search
 from dscheck.checker.search.pictures.dot import render_dot
-from dscheck.checker.search.request import STATES
 from dscheck.cli.model_errors import located_errors
 from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.models import (
@@ -20,22 +19,27 @@ from dscheck.cli.options.models import (
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import STDOUT, write_text
 from dscheck.cli.output.formats import Output, Outputs
+from dscheck.common import shared_options
 from dscheck.common.errors import DscheckError
-from dscheck.common.options import DEPTH
+from dscheck.common.options import Option
+from dscheck.common.shared_options import DEPTH, STATES
 from dscheck.common.text import Line
 
 # The options for output files, such as `--svg`. Each names its rendering function as "module:function".
 _outputs: Final = Outputs(
-    Output("svg", "Write the graph as SVG.", "dscheck.checker.search.pictures.svg:svg"),
-    Output("dot", "Write the graph in Graphviz format.", "dscheck.checker.search.pictures.dot:render_dot"),
-    Output("graphml", "Write GraphML.", "dscheck.checker.search.pictures.graphml:render_graphml"),
+    Output(shared_options.SVG, "dscheck.checker.search.pictures.svg:svg"),
+    Output(shared_options.DOT, "dscheck.checker.search.pictures.dot:render_dot"),
+    Output(
+        Option("Output", "file", "Write GraphML.", flags=("--graphml",)),
+        "dscheck.checker.search.pictures.graphml:render_graphml",
+    ),
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True)
+@click.command(cls=ModelCommand, no_args_is_help=True, main_options=("--svg", "--depth"))
 @model_arguments("Model")
 @derive_option("depth", DEPTH)
-@derive_option("limit", STATES._replace(help="Refuse a graph of more than N states."), default=500)
+@derive_option("limit", STATES.adapt("A larger graph is refused."), default=500)
 @_outputs
 @click.pass_context
 def graph(ctx: click.Context, /, depth: int | None, limit: int, **options: Any) -> None:

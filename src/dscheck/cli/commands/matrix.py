@@ -23,11 +23,13 @@ from typing import Any, Final
 import click
 
 from dscheck.checker.search.explore import explore
-from dscheck.cli.options.common import strictness_options
+from dscheck.cli.options.common import derive_option, strictness_options
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
+from dscheck.common import shared_options
 from dscheck.common.account import Account, Doubt, Exercise
+from dscheck.common.shared_options import ISOLATION, PROGRAM
 from dscheck.common.verdict import Verdict
 from dscheck.models.transactions.isolation import LEVELS, Isolation
 from dscheck.recording.matrix.cells import Cell, Row, sum_accounts
@@ -38,12 +40,12 @@ from dscheck.recording.systems import resolve_database
 
 _MUTANTS: Final = {mutant.__name__: mutant for mutant in Isolation.mutants}
 _outputs: Final = Outputs(
-    Output("html", "Write the table as an HTML page.", HTML),
-    Output("json", "Write the table as JSON.", JSON),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.JSON, JSON),
 )
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(cls=SectionedCommand, no_args_is_help=True, main_options=("--isolation", "--models", "--html"))
 @click.argument("systems", metavar="SYSTEM...", nargs=-1)
 @option(
     "Tests",
@@ -51,7 +53,10 @@ _outputs: Final = Outputs(
     is_flag=True,
     help="Also show the anomalies that the catalogue's model of each level permits.",
 )
-@option("Tests", "--isolation", "levels", multiple=True, help="Test only this isolation level; repeatable.")
+@derive_option(
+    "levels",
+    ISOLATION.adapt("Repeatable.", section="Tests", is_repeatable=True, default_text="each of its levels"),
+)
 @option(
     "Tests",
     "--times",
@@ -61,7 +66,7 @@ _outputs: Final = Outputs(
     help="Runs per test.",
     no_effect=[{"systems": False}],
 )
-@option("Tests", "--program", metavar="PATH", help="The server's executable, or its folder.")
+@derive_option("program", PROGRAM.adapt(section="Tests"))
 @strictness_options("Tests")
 @_outputs
 def matrix(

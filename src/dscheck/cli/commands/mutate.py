@@ -14,6 +14,7 @@ from dscheck.checker.mutation.mutate import mutate as mutate_model
 from dscheck.cli.commands.explore import usage_errors
 from dscheck.cli.loading import resolve_properties
 from dscheck.cli.model_errors import located_errors
+from dscheck.cli.options.common import derive_option
 from dscheck.cli.options.models import (
     ModelCommand,
     get_model,
@@ -28,16 +29,20 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import format_search_progress, progress_line, progress_option
 from dscheck.cli.size_advice import warn_if_too_large
+from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration
+from dscheck.common.shared_options import VERBOSE
 
 _outputs = Outputs(
-    Output("json", "Write all mutants and their results as JSON.", JSON),
-    Output("html", "Write an HTML page of the source, with the survivors marked.", HTML),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.HTML.adapt("It has the source, with the survivors marked."), HTML),
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True)
-@model_arguments("Checks", "Put the bugs into this declared variant of MODEL. To select bugs, use --only.")
+@click.command(
+    cls=ModelCommand, no_args_is_help=True, main_options=("--only", "--time", "--html", "--verbose")
+)
+@model_arguments("Checks", "The bugs are put into it. To select bugs, use --only.")
 @model_request_options(MutationRequest)
 @option(
     "Checks",
@@ -47,7 +52,9 @@ _outputs = Outputs(
     help="Check only the mutants whose class, method or description contains TEXT; repeatable.",
 )
 @_outputs
-@option("Output", "--verbose", is_flag=True, help="List every mutant, and the changes in each step of a run.")
+@derive_option(
+    "verbose", VERBOSE.adapt("They include every mutant, and the changes in each step."), default=False
+)
 @progress_option
 @click.pass_context
 def mutate(

@@ -24,15 +24,16 @@ from dscheck.cli.options.models import (
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
+from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration
 
 _outputs = Outputs(
-    Output("json", "Write the full result as JSON.", JSON),
-    Output("html", "Write an HTML page with a diagram.", HTML),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.HTML, HTML),
 )
 
 
-@click.command(cls=ModelCommand, no_args_is_help=True)
+@click.command(cls=ModelCommand, no_args_is_help=True, main_options=("--property", "--houdini", "--time"))
 @model_arguments("Checks")
 @model_request_options(ProofRequest)
 @_outputs

@@ -15,6 +15,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import partial
 from inspect import signature
+from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote
@@ -22,7 +23,7 @@ from urllib.parse import quote
 import click
 from click.core import ParameterSource
 
-from dscheck.cli.options.common import parse_seconds, strictness_options
+from dscheck.cli.options.common import derive_option, parse_seconds, strictness_options
 from dscheck.cli.options.saved_plan import apply_plan
 from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.options.server_settings import parse_server_settings
@@ -30,10 +31,29 @@ from dscheck.cli.output.console import show
 from dscheck.cli.output.files import write_text
 from dscheck.cli.output.formats import JSON, VERIFICATION_JUNIT, Output, Outputs, render_json
 from dscheck.cli.output.progress import progress_option
+from dscheck.common import shared_options
 from dscheck.common.account import Account
 from dscheck.common.importing import errors_located_in
 from dscheck.common.option_names import format_flag, use_formatter
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.common.shared_options import (
+    CONSISTENCY,
+    DURATION,
+    FAULT,
+    INTO,
+    ISOLATION,
+    NODES,
+    PROGRAM,
+    RATE,
+    RECOVERY_TIMEOUT,
+    RUNS,
+    SEED,
+    SHRINK,
+    TIME,
+    VERBOSE,
+    WORKERS,
+    WORKLOAD,
+)
 from dscheck.common.stored import RUN
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -55,21 +75,19 @@ _system_option: Final = partial(option, "System")
 _fault_option: Final = partial(option, "Faults by commands", show_default=True)
 _workload_option: Final = partial(option, "Workload", show_default=True)
 _simulation_option: Final = partial(option, "Simulated time")
-_output_option: Final = partial(option, "Output")
 _outputs: Final = Outputs(
     Output(
-        "json",
-        "Write the full result as JSON, by default to standard output; implies --verify.",
+        shared_options.JSON.adapt("Without FILE, print it. Implies --verify."),
         JSON,
         is_file_optional=True,
     ),
-    Output("junit", "Write a JUnit XML report; implies --verify.", VERIFICATION_JUNIT),
+    Output(shared_options.JUNIT.adapt("Implies --verify."), VERIFICATION_JUNIT),
 )
 
 _ONLY_SIMULATED_FAULTS: Final = tuple(fault for fault in SIMULATED_FAULTS if fault not in FAULTS)
-_ONLY_SIMULATED_OPTIONS: Final = ("runs", "consistency", "shrink", "workers", "progress")
+_ONLY_SIMULATED_OPTIONS: Final = ("runs", "shrink", "workers", "progress")
 _ONLY_REAL_OPTIONS: Final = ("endpoint", "plan", "fault_commands", "node_names", "processes")
-_UNCHECKED: Final = {"verify": False, "strict": False, "output_json": False, "output_junit": False}
+_UNCHECKED: Final = dict.fromkeys(("verify", "consistency", "strict", "output_json", "output_junit"), False)
 """The case in which the history is not checked: each of these options would imply a check."""
 
 
@@ -80,30 +98,37 @@ class _FaultChoice(click.Choice):  # type: ignore[type-arg]
         return value
 
 
+class _RecordCommand(SectionedCommand):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Read `--jobs` as `--isolation` if its value is a level, as in `rabbitmq --jobs transient`."""
+        renamed = list(args)
+        for position, (arg, following) in enumerate(pairwise([*args, ""])):
+            flag, equals, value = arg.partition("=")
+            if flag == "--jobs" and self._is_level(ctx, args, value if equals else following):
+                renamed[position] = f"--isolation{equals}{value}"
+        return super().parse_args(ctx, renamed)
+
+    def _is_level(self, ctx: click.Context, args: list[str], value: str) -> bool:
+        if ctx.resilient_parsing or not value:
+            return False
+        if not value.lstrip("-").isdigit():
+            return True
+        target = self.make_parser(ctx).parse_args(list(args))[0].get("target")
+        return isinstance(target, str) and value in resolve_system(target)[0].levels
+
+
 _OPTIONS: Final = (
-    _system_option(
-        "--isolation",
-        "--reads",
-        "--jobs",
-        "--acks",
+    derive_option(
         "level",
-        metavar="LEVEL",
+        ISOLATION.adapt(
+            "That is an isolation level, a read mode, or a mode of acknowledgement or persistence.",
+            flags=("--isolation", "--reads", "--acks"),
+            default_text="depends on the system",
+        ),
         default="",
-        help="The guarantee to request from the system, such as an isolation level, a read mode, job "
-        "persistence or an acknowledgement mode. The four flags are synonyms.  "
-        "[default: depends on the system]",
     ),
-    _system_option(
-        "--nodes",
-        type=click.IntRange(1),
-        metavar="N",
-        help="Number of nodes.  [default: depends on the system]",
-    ),
-    _system_option(
-        "--program",
-        metavar="PATH",
-        help="The server's executable, or its folder.  [default: the one on the PATH]",
-    ),
+    derive_option("nodes", NODES.adapt(default_text="depends on the system")),
+    derive_option("program", PROGRAM),
     _system_option(
         "--setting",
         "server_settings",
@@ -119,15 +144,14 @@ _OPTIONS: Final = (
         metavar="URL",
         help="The server of s3://BUCKET, such as http://localhost:9000.  [default: AWS_ENDPOINT_URL]",
     ),
-    _system_option(
-        "--fault",
+    derive_option(
         "faults",
-        metavar="FAULT",
-        multiple=True,
+        FAULT.adapt(
+            f"One of: {', '.join(FAULTS)}. With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}. "
+            "Or a method of your system that is marked with @step.",
+            section="System",
+        ),
         type=_FaultChoice([*FAULTS, *_ONLY_SIMULATED_FAULTS]),
-        help=f"Fault to inject; repeatable. One of: {', '.join(FAULTS)}. "
-        f"With --simulate also: {', '.join(_ONLY_SIMULATED_FAULTS)}. "
-        "Or a method of your system that is marked with @step.",
     ),
     _system_option(
         "--plan",
@@ -142,12 +166,7 @@ _OPTIONS: Final = (
         metavar="T",
         help="Time limit for a server to start or restart.  [default: 60s]",
     ),
-    _system_option(
-        "--recovery-timeout",
-        type=parse_seconds,
-        metavar="T",
-        help="Time limit for the system to work again after a fault.  [default: 30s]",
-    ),
+    derive_option("recovery_timeout", RECOVERY_TIMEOUT.adapt(section="System", default_text="30s")),
     _fault_option(
         "--fault-command",
         "fault_commands",
@@ -178,21 +197,14 @@ _OPTIONS: Final = (
         help="Time limit for a command.",
         no_effect=[{"fault_commands": False}],
     ),
-    _workload_option(
-        "--workload",
+    derive_option(
         "name",
-        metavar="NAME",
-        help="Workload, such as append, bank, queue, lock or ./mine.py. An unknown name prints the "
-        "list.  [default: append, cas, queue, log or conditional-writes, depending on the system]",
+        WORKLOAD.adapt(
+            "Among the names are append, bank, queue and lock; an unknown one prints the list.",
+            default_text="append, cas, queue, log or conditional-writes, depending on the system",
+        ),
     ),
-    _workload_option(
-        "--for",
-        "seconds",
-        type=parse_seconds,
-        metavar="T",
-        default=f"{Run.seconds:g}s",
-        help="Duration, such as 10s or 5m.",
-    ),
+    derive_option("seconds", DURATION.adapt(section="Workload"), default=Run.seconds),
     _workload_option(
         "--clients", type=click.IntRange(1, 1000), default=Run.clients, help="Number of concurrent clients."
     ),
@@ -202,12 +214,7 @@ _OPTIONS: Final = (
         default=Run.processes,
         help="Number of OS processes that run the clients. Use more to saturate a fast server.",
     ),
-    _workload_option(
-        "--rate",
-        type=click.FloatRange(0, min_open=True),
-        metavar="N",
-        help="Total operations per second.  [default: unlimited]",
-    ),
+    derive_option("rate", RATE.adapt(section="Workload", default_text="unlimited")),
     _workload_option(
         "--keys",
         type=click.IntRange(2, 1000),
@@ -231,11 +238,10 @@ _OPTIONS: Final = (
         help="Maximum number of reads and writes per transaction.",
         no_effect=[{"name": tuple(name for name in WORKLOADS if name not in ("append", "registers"))}],
     ),
-    _workload_option(
-        "--seed",
-        type=int,
+    derive_option(
+        "seed",
+        SEED.adapt("With --simulate, it is that of the first run.", section="Workload", minimum=None),
         default=Run.seed,
-        help="Random seed of the workload; with --simulate, the first run.",
     ),
     _simulation_option(
         "--simulate",
@@ -243,54 +249,36 @@ _OPTIONS: Final = (
         help="Run the servers in simulated time, many times, and check each run. A failure is shrunk, "
         "and repeats exactly. Each run draws --for and --rate, unless they are given.",
     ),
-    _simulation_option(
-        "--runs",
-        type=click.IntRange(1),
-        metavar="N",
-        help="Number of runs.  [default: 20; no limit with --time]",
+    derive_option("runs", RUNS.adapt(section="Simulated time", default_text="20; no limit with --time")),
+    derive_option("shrink", SHRINK.adapt(section="Simulated time", default_text="200")),
+    derive_option("workers", WORKERS.adapt(section="Simulated time", maximum=None)),
+    option("Checks", "--verify", is_flag=True, help="Also check the history and write an HTML report."),
+    derive_option(
+        "consistency", CONSISTENCY.adapt("Implies --verify.", default_text="the one that the system promises")
     ),
-    _simulation_option(
-        "--consistency", metavar="LEVEL", help="Level to check.  [default: the one that the system promises]"
-    ),
-    _simulation_option(
-        "--shrink",
-        type=click.IntRange(0),
-        metavar="N",
-        help="Most runs for shrinking a failure; 0 turns it off.  [default: 200]",
-    ),
-    _simulation_option(
-        "--workers",
-        type=click.IntRange(1),
-        metavar="N",
-        help="Number of parallel runs.  [default: one per core]",
-    ),
-    _output_option(
-        "--into",
-        type=click.Path(path_type=Path),
-        help="New folder for the run.  [default: SYSTEM-WORKLOAD-N, with the first unused number]",
-    ),
-    _output_option("--verify", is_flag=True, help="Also check the history and write an HTML report."),
-    _output_option(
-        "--time",
+    derive_option(
         "check_seconds",
-        type=parse_seconds,
-        metavar="T",
-        help="With --verify, the time limit of the check. Reaching it makes the verdict undecided.  "
-        "With --simulate, the limit on all real time.  [default: 30s, and 1s for every 100 operations]",
-        no_effect=[{**_UNCHECKED, "simulate": False}],
+        TIME.adapt(
+            "It covers the check; with --simulate, the whole search.",
+            section="Checks",
+            default_text="30s, and 1s for every 100 operations; none with --simulate",
+            no_effect=({**_UNCHECKED, "simulate": False},),
+        ),
     ),
-    _output_option(
-        "--verbose",
-        is_flag=True,
-        help="With --verify, show the table of all levels that were checked.",
-        no_effect=[{"simulate": True}, _UNCHECKED],
+    strictness_options("Checks"),
+    derive_option(
+        "into", INTO.adapt("It must be new.", default_text="SYSTEM-WORKLOAD-N, with the first unused number")
     ),
-    strictness_options("Output"),
+    derive_option("verbose", VERBOSE.adapt(no_effect=({"simulate": True}, _UNCHECKED)), default=False),
     progress_option,
 )
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(
+    cls=_RecordCommand,
+    no_args_is_help=True,
+    main_options=("--workload", "--isolation", "--nodes", "--fault", "--for", "--verify", "--simulate"),
+)
 @click.argument("target", metavar="SYSTEM")
 @stack(*_OPTIONS)
 @_outputs
@@ -337,8 +325,8 @@ def record(ctx: click.Context, /, target: str, into: Path | None, **options: Any
     )
     files = _outputs.pop_files(options, inputs=filter(None, map(parse_file_path, (target, workload_name))))
     # `files` has the path of each requested report, such as that of --junit, which needs a verdict.
-    needs_check = options["verify"] or options["strict"] or files
-    check = _prepare_check(run, options["check_seconds"], strict=options["strict"]) if needs_check else None
+    needs_check = options["verify"] or options["consistency"] or options["strict"] or files
+    check = _prepare_check(run, options) if needs_check else None
     with errors_located_in(parse_file_path(target)), errors_located_in(parse_file_path(workload_name)):
         history = run.record(
             into or Path(f"{system.name}-{get_workload_name(run.workload)}"),
@@ -354,7 +342,7 @@ def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapp
 
     `given` has the names of the options on the command line.
     """
-    flags = {param.name: param.opts[0] for param in ctx.command.params}
+    flags = {param.name: param.opts[0] for param in ctx.command.params} | {"workers": "--workers or --jobs"}
     if options["simulate"]:
         if wrong := [flags[name] for name in _ONLY_REAL_OPTIONS if name in given]:
             raise click.UsageError(f"{wrong[0]} cannot be combined with --simulate; remove one of them")
@@ -365,8 +353,8 @@ def _refuse_other_mode(ctx: click.Context, given: Collection[str], options: Mapp
         advice = ""
         if "partition" in wrong[0]:
             advice = "; real partitions have a shape, as in partition:leader"
-        elif wrong[0] == flags["consistency"]:
-            advice = "; or record without it, and then run `dscheck verify FOLDER --consistency LEVEL`"
+        elif wrong[0] == flags["workers"]:
+            advice = ", since only simulated runs are made in parallel; for more load, use --clients"
         raise click.UsageError(f"{wrong[0]} needs --simulate{advice}")
 
 
@@ -404,23 +392,24 @@ def _build_command_faults(options: dict[str, Any]) -> list[CommandFault]:
     return [CommandFault(*words, nodes=nodes, seconds=seconds, timeout=timeout) for words in commands]
 
 
-def _prepare_check(run: Run, seconds: float | None, *, strict: bool) -> Callable[[Path, str], Verification]:
+def _prepare_check(run: Run, options: Mapping[str, Any]) -> Callable[[Path, str], Verification]:
     """Reject misspelt level names before the run, and return a function that checks a run's folder.
 
-    That function takes the level that the system claims. If the workload has a `verify_level`, that is
-    checked instead. With `strict`, a result does not hold if a part of the history was left out
-    unintentionally.
+    That function takes the level that the system claims. The user's levels are checked instead, or else the
+    workload's, if there are any.
     """
-    from dscheck.simulation.recorded_check import (  # lazily: the checkers load slowly
+    from dscheck.consistency.levels import split_levels  # lazily: the checkers load slowly
+    from dscheck.simulation.recorded_check import (
         check_run,
         validate_level_names,
     )
 
     validate_level_names(run.database, run.workload.verify_level)
+    levels = split_levels(options["consistency"]) or run.workload.verify_level
 
     def check(folder: Path, level: str) -> Verification:
-        result = check_run(folder, run.database, level, run.workload.verify_level, seconds)
-        return replace(result, account=result.account + Account(strict=strict))
+        result = check_run(folder, run.database, level, levels, options["check_seconds"])
+        return replace(result, account=result.account + Account(strict=options["strict"]))
 
     return check
 

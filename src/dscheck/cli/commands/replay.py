@@ -20,7 +20,6 @@ import click
 from dscheck.checker.catalogue import load_class
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.revisions import find_needed_revision
-from dscheck.checker.search.request import ALL_STEPS, VERBOSE
 from dscheck.checker.traces.pictures.arrows import iter_in_flight
 from dscheck.checker.traces.regression import generate_test
 from dscheck.checker.traces.replay import Replay, replay_saved
@@ -38,6 +37,7 @@ from dscheck.cli.output.formats import DIAGRAMS, Outputs
 from dscheck.common.errors import DscheckError
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
+from dscheck.common.shared_options import ALL_STEPS, INTO, VERBOSE, WORKLOAD
 from dscheck.common.stored import RECORDING_PLAN, RESULT
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -64,7 +64,7 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 """
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(cls=SectionedCommand, no_args_is_help=True, main_options=("--step", "--as-test", "--html"))
 @click.argument("file", type=click.Path(path_type=Path))
 @click.argument("command", nargs=-1, metavar="[-- COMMAND...]")
 @option(
@@ -76,17 +76,11 @@ With `--step` or `--as-test`, and without `--html`, the trace is neither printed
 )
 @option("Replay", "--step", is_flag=True, help="Step through the trace interactively.")
 @option("Replay", "--as-test", is_flag=True, help="Print a pytest regression test instead of the trace.")
-@option("Simulated runs", "--workload", metavar="FILE", help="Another file for the workload.")
-@option(
-    "Simulated runs",
-    "--into",
-    type=click.Path(path_type=Path),
-    metavar="DIR",
-    help="New folder for this run and its logs.",
-)
+@derive_option("workload", WORKLOAD.adapt("It replaces the saved one.", section="Simulated runs"))
+@derive_option("into", INTO.adapt("It must be new.", section="Simulated runs"))
 @_outputs
-@derive_option("verbose", VERBOSE._replace(no_effect=_NO_REPORT), default=False)
-@derive_option("all_steps", ALL_STEPS._replace(no_effect=_NO_REPORT), default=False)
+@derive_option("verbose", VERBOSE.adapt(no_effect=_NO_REPORT), default=False)
+@derive_option("all_steps", ALL_STEPS.adapt(no_effect=_NO_REPORT), default=False)
 @click.pass_context
 def replay(
     ctx: click.Context, /, file: Path, model: str | None, step: bool, as_test: bool, **options: Any

@@ -17,13 +17,15 @@ from typing import Any, Final
 
 import click
 
-from dscheck.cli.options.common import request_options
+from dscheck.cli.options.common import derive_option, request_options
 from dscheck.cli.options.sections import SectionedCommand, option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, Output, Outputs
 from dscheck.cli.output.progress import progress_line, progress_option
+from dscheck.common import shared_options
 from dscheck.common.formatting import format_duration, plural
 from dscheck.common.options import OptionError
+from dscheck.common.shared_options import INTO
 from dscheck.common.spelling import suggest
 from dscheck.simulation.search.folder import save_run, saving_failed_start
 from dscheck.simulation.search.maelstrom_options import explain_maelstrom_option
@@ -34,9 +36,9 @@ from dscheck.simulation.settings import FAULTS
 from dscheck.simulation.workloads import WORKLOADS
 
 _outputs: Final = Outputs(
-    Output("html", "Write an HTML page with a sequence diagram.", HTML),
-    Output("json", "Write the full result as JSON.", JSON),
-    Output("junit", "Write a JUnit XML report.", "dscheck.simulation.search.result:render_junit"),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.JUNIT, "dscheck.simulation.search.result:render_junit"),
 )
 
 
@@ -123,7 +125,11 @@ class _SimulateCommand(SectionedCommand):
         return rest
 
 
-@click.command(cls=_SimulateCommand, no_args_is_help=True)
+@click.command(
+    cls=_SimulateCommand,
+    no_args_is_help=True,
+    main_options=("--nodes", "--fault", "--time", "--consistency", "--html"),
+)
 @click.argument("workload", required=False, metavar="WORKLOAD")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @request_options(
@@ -134,9 +140,7 @@ class _SimulateCommand(SectionedCommand):
     consistency={"aliases": ["--consistency-models"]},
     latency={"type": _parse_milliseconds},
     topology={"no_effect": [{"workload": tuple(name for name in WORKLOADS if name != "broadcast")}]},
-    rate={"type": float},
     concurrency={"show_default": True},
-    faults={"show_default": False},
 )
 @option(
     "Nodes",
@@ -146,12 +150,12 @@ class _SimulateCommand(SectionedCommand):
     multiple=True,
     help="Environment variable for the nodes, which inherit only a few; repeatable.",
 )
-@option(
-    "Output",
-    "--into",
-    type=click.Path(path_type=Path),
-    metavar="DIR",
-    help="New folder for the failure, or for one run of a pass.  [default: WORKLOAD-RUN; none for a pass]",
+@derive_option(
+    "into",
+    INTO.adapt(
+        "It must be new, and gets the failure, or one run of a pass.",
+        default_text="WORKLOAD-RUN; none for a pass",
+    ),
 )
 @_maelstrom_options
 @_outputs

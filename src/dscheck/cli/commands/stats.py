@@ -12,18 +12,19 @@ from dscheck.cli.options.histories import format_account, read_history, reading_
 from dscheck.cli.options.sections import SectionedCommand
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.common import shared_options
 from dscheck.common.report.text import render_lines
 from dscheck.common.text import Line
 from dscheck.histories.statistics.measuring import measure
 from dscheck.histories.statistics.report import build_report
 
 _outputs: Final = Outputs(
-    Output("html", "Write an HTML page with charts.", "dscheck.histories.statistics.report:render_page"),
-    Output("json", "Write all statistics as JSON.", JSON),
+    Output(shared_options.HTML, "dscheck.histories.statistics.report:render_page"),
+    Output(shared_options.JSON, JSON),
 )
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(cls=SectionedCommand, no_args_is_help=True, main_options=("--mapping", "--html"))
 @click.argument(
     "source", nargs=-1, required=True, type=click.Path(exists=True, allow_dash=True, path_type=Path)
 )

@@ -21,6 +21,7 @@ from dscheck.cli.options.name_conflicts import merge_options
 from dscheck.cli.options.sections import SectionedCommand, SectionedOption
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import JSON, Output, Outputs
+from dscheck.common import shared_options
 from dscheck.common.options import from_arguments
 from dscheck.common.text import Line
 from dscheck.sweep.searches import SweepRequest, build_cells, run_searches
@@ -29,7 +30,7 @@ from dscheck.sweep.table import SweepTable
 _MODELS: Final = "dscheck.models"
 """The key in `Context.meta` of the model classes, by their names as typed."""
 _MAX_RANGE_LENGTH: Final = 10_000
-_outputs: Final = Outputs(Output("json", "Write the table as JSON.", JSON))
+_outputs: Final = Outputs(Output(shared_options.JSON, JSON))
 
 
 class SweepCommand(SectionedCommand):
@@ -91,7 +92,9 @@ def _expand_range(text: str) -> list[str]:
     return [str(number) for number in range(first, last + 1)]
 
 
-@click.command(cls=SweepCommand, no_args_is_help=True)
+@click.command(
+    cls=SweepCommand, no_args_is_help=True, main_options=("--depth", "--time", "--mutants", "--into")
+)
 @click.argument("names", metavar="MODEL...", nargs=-1, required=True, shell_complete=complete_models)
 @request_options(SweepRequest)
 @_outputs

@@ -9,6 +9,7 @@ draft a *mapping*: a Python function that states what each record means. If memo
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import fields, replace
 from itertools import chain
 from pathlib import Path
@@ -18,24 +19,26 @@ import click
 from click.shell_completion import CompletionItem
 
 from dscheck.cli.model_errors import located_errors
-from dscheck.cli.options.common import request_options
+from dscheck.cli.options.common import derive_option, request_options
 from dscheck.cli.options.histories import options_as_flags, reading_options, show_warnings
 from dscheck.cli.options.sections import SectionedCommand, option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.formats import HTML, JSON, VERIFICATION_JUNIT, Output, Outputs
+from dscheck.common import shared_options
 from dscheck.common.errors import DscheckError
 from dscheck.common.limits import Budget, LimitReached, Limits, enforce_limits
 from dscheck.common.options import from_arguments
 from dscheck.common.report.text import format_table
 from dscheck.common.report.tree import Row, Table
 from dscheck.common.resources import default_memory_to_check
+from dscheck.common.shared_options import VERBOSE
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
 from dscheck.consistency.definitions.databases import DATABASES, list_names
 from dscheck.consistency.interpretation.datatypes import TRANSACTIONS
 from dscheck.consistency.interpretation.initial_values import UNKNOWN_INITIAL
 from dscheck.consistency.level_result import MEMORY_LIMIT_REASON
-from dscheck.consistency.levels import NAMES, resolve
+from dscheck.consistency.levels import NAMES, split_levels
 from dscheck.consistency.out_of_core.plan import LEVEL
 from dscheck.consistency.request import Request
 from dscheck.consistency.verification import Verification
@@ -46,9 +49,9 @@ from dscheck.histories.history import History
 from dscheck.specifications.catalogue import ALIASES, SPECIFICATIONS, by_name
 
 _outputs: Final = Outputs(
-    Output("html", "Write an HTML report with diagrams.", HTML),
-    Output("json", "Write the full result as JSON.", JSON),
-    Output("junit", "Write a JUnit XML report.", VERIFICATION_JUNIT),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.JSON, JSON),
+    Output(shared_options.JUNIT, VERIFICATION_JUNIT),
 )
 
 
@@ -90,7 +93,11 @@ def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> A
     return value
 
 
-@click.command(cls=SectionedCommand, no_args_is_help=True)
+@click.command(
+    cls=SectionedCommand,
+    no_args_is_help=True,
+    main_options=("--consistency", "--model", "--initial", "--mapping", "--html", "--verbose"),
+)
 @click.argument("paths", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
 @request_options(
     Request, consistency={"shell_complete": _complete_levels}, initial={"callback": _parse_initial}
@@ -105,7 +112,7 @@ def _parse_initial(_: click.Context, __: click.Parameter, text: str | None) -> A
     help="List the consistency levels, and what each database calls them.",
 )
 @reading_options
-@option("Output", "--verbose", is_flag=True, help="Show the table of all levels that were checked.")
+@derive_option("verbose", VERBOSE.adapt("They include every level that was checked."), default=False)
 @_outputs
 @click.pass_context
 def verify(ctx: click.Context, /, paths: tuple[Path, ...], verbose: bool, **options: Any) -> None:
@@ -179,9 +186,8 @@ def _build_request(options: dict[str, Any]) -> Request:
     reader_options = {
         name: value for name, value in options.items() if name not in field_names and value is not None
     }
-    request = from_arguments(Request, options, reader_options=reader_options)
-    for name in request.consistency:
-        _check_level(name)
+    levels = _split_levels(options["consistency"])
+    request = from_arguments(Request, options, consistency=levels, reader_options=reader_options)
     if isinstance(request.model, str):
         _check_model(request.model)
     if request.memory is None and not request.is_partitioned:
@@ -190,10 +196,10 @@ def _build_request(options: dict[str, Any]) -> Request:
     return request
 
 
-def _check_level(name: str) -> None:
+def _split_levels(texts: Sequence[str]) -> tuple[str, ...]:
     """Reject an unknown level before the history is read."""
     try:
-        resolve(name)
+        return split_levels(texts)
     except DscheckError as error:
         raise click.BadParameter(str(error), param_hint="--consistency") from error
 

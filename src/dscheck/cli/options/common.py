@@ -21,7 +21,8 @@ from typing import Annotated, Any, Final, get_args, get_origin, get_type_hints
 import click
 
 from dscheck.cli.options.sections import Decorator, option, stack
-from dscheck.common.options import ALLOW_VACUOUS, STRICT, Option
+from dscheck.common.options import Option
+from dscheck.common.shared_options import ALLOW_VACUOUS, STRICT
 
 _MAX_INTEGER: Final = 2**63 - 1
 """The largest number that the engine accepts."""
@@ -59,8 +60,6 @@ def derive_option(
     flag = name.replace("_", "-")
     flags = declaration.flags or (f"--{flag}",)
     derived: dict[str, Any] = {"default": default, "help": declaration.help}
-    # These two are for warnings about useless options. `no_effect` has the values of other options with which
-    # this one is ignored, and `disables` names the options that are ignored if this one is given.
     derived.update(no_effect=declaration.no_effect, disables=declaration.disables)
     match declaration.kind:
         case "flag":
@@ -74,19 +73,25 @@ def derive_option(
         case "integer":
             parser = integer_parser(declaration.minimum, declaration.maximum)
             derived.update(type=parser, metavar="N", show_default=True)
+        case "number":
+            derived.update(type=parse_positive, metavar="N")
         case "duration":
             derived.update(type=parse_seconds, metavar="T", show_default=True)
             derived.update(default=None if default is None else f"{default:g}s")
         case "size":
             derived.update(type=parse_size, metavar="B")
+        case "file":
+            derived.update(type=click.Path(dir_okay=False, path_type=Path), metavar="FILE")
         case "folder":
             derived.update(type=click.Path(file_okay=False, path_type=Path), metavar="DIR")
         case "text":
             derived.update(metavar="NAME")
+    if declaration.default_text:
+        derived.update(help=f"{declaration.help}  [default: {declaration.default_text}]", show_default=False)
     if declaration.metavar:
         derived.update(metavar=declaration.metavar)
     if declaration.is_repeatable:
-        derived.update(multiple=True, default=())
+        derived.update(multiple=True, default=(), show_default=False)
     if name in ("strict", "allow_vacuous"):
         derived.update(callback=_refuse_opposite_flags)
     return option(declaration.section, name, *flags, **derived | attributes)
@@ -106,8 +111,8 @@ def strictness_options(section: str) -> Decorator:
     "holds" into "undecided".
     """
     return stack(
-        derive_option("allow_vacuous", ALLOW_VACUOUS._replace(section=section), default=False),
-        derive_option("strict", STRICT._replace(section=section), default=False),
+        derive_option("allow_vacuous", ALLOW_VACUOUS.adapt(section=section), default=False),
+        derive_option("strict", STRICT.adapt(section=section), default=False),
     )
 
 
@@ -128,6 +133,15 @@ def integer_parser(minimum: int | None = None, maximum: int | None = None) -> Ca
         return value
 
     return convert
+
+
+def parse_positive(text: str | float) -> float:
+    try:
+        if float(text) > 0:
+            return float(text)
+    except ValueError:
+        pass
+    raise click.BadParameter(f"{text!r} is not valid; use a number above 0")
 
 
 def parse_seconds(text: str) -> float:

@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from dscheck.cli.memory import default_memory_limit
-from dscheck.cli.options.common import text_options
+from dscheck.cli.options.common import derive_option, text_options
 from dscheck.cli.options.sections import option, stack
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import check_output_path, is_stdout, write_text
@@ -34,6 +34,7 @@ from dscheck.common.formatting import plural
 from dscheck.common.mappings import load_mapping
 from dscheck.common.report.text import format_facts
 from dscheck.common.report.tree import Fact
+from dscheck.common.shared_options import FORMAT, MAPPING
 from dscheck.common.text import Line
 from dscheck.histories.accounting import list_other_warnings
 from dscheck.histories.errors import WrongOption, use_draft_command
@@ -67,21 +68,10 @@ _UNUSED_BY_DRAFT: Final = (
 def reading_options(command: Callable[..., Any]) -> Any:
     """Add the options of `read_history`, and `--draft-mapping`, which runs instead of the command."""
     add_options = stack(
-        option(
-            _SECTION,
-            "--format",
-            "--from",
-            metavar="NAME",
-            type=click.Choice(sorted(format.name for format in formats())),
-            help="Format of the input.  [default: detected]",
+        derive_option(
+            "format", FORMAT.adapt(choices=tuple(sorted(format.name for format in formats())), metavar="NAME")
         ),
-        option(
-            _SECTION,
-            "--mapping",
-            metavar="FILE",
-            callback=_load_mapping,
-            help="Python file with a function that translates the records of any log to operations.",
-        ),
+        derive_option("mapping", MAPPING.adapt("It returns operations."), callback=_load_mapping),
         option(
             _SECTION,
             "--table",

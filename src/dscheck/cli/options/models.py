@@ -25,7 +25,7 @@ from dscheck._compat.reported_names import report_as_selected
 from dscheck.checker.notation.model import Model
 from dscheck.checker.notation.parameters import Param
 from dscheck.cli.loading import is_in_catalogue, is_reference, load, mutant_of
-from dscheck.cli.options.common import integer_parser, request_options
+from dscheck.cli.options.common import derive_option, integer_parser, request_options
 from dscheck.cli.options.completion import (
     MODEL,
     REFERENCE,
@@ -36,9 +36,10 @@ from dscheck.cli.options.completion import (
     complete_properties,
 )
 from dscheck.cli.options.name_conflicts import merge_options, reserved
-from dscheck.cli.options.sections import Decorator, SectionedCommand, SectionedOption, option, stack
+from dscheck.cli.options.sections import Decorator, SectionedCommand, SectionedOption, stack
 from dscheck.common.limits import LimitReached, enforce_limits
 from dscheck.common.option_names import qualify_flag
+from dscheck.common.shared_options import MUTANT
 from dscheck.common.verdict import Verdict
 
 _Outcome = TypeVar("_Outcome")
@@ -53,13 +54,13 @@ _MIN_SECONDS: Final = 0.05
 """The time limit that remains if set-up has used all of it: a limit must be above 0."""
 
 
-def model_arguments(
-    section: str, mutant_help: str = "Use this mutant (a variant of the model with a deliberate bug)."
-) -> Decorator:
+def model_arguments(section: str, mutant_remark: str = "") -> Decorator:
     """Return a decorator that adds the argument MODEL and the option `--mutant`."""
     return stack(
         click.argument("model", shell_complete=complete_models),
-        option(section, "--mutant", metavar="NAME", shell_complete=complete_mutants, help=mutant_help),
+        derive_option(
+            "mutant", MUTANT.adapt(mutant_remark, section=section), shell_complete=complete_mutants
+        ),
     )
 
 

@@ -23,7 +23,7 @@ from dscheck.recording.systems import format_system_source
 from dscheck.recording.systems.system import System
 
 _TIMES: Final = click.FloatRange(0, 10**9)
-"""The valid range of a number whose option has no range of its own: a duration in seconds."""
+"""In seconds."""
 
 
 def apply_plan(
@@ -76,8 +76,8 @@ def _check_ranges(ctx: click.Context, values: dict[str, Any], path: Path) -> Non
     for option in ctx.command.params:
         value = values.get(option.name or "")
         if isinstance(value, int | float) and option.name != "seed":
-            is_range = isinstance(option.type, click.IntRange | click.FloatRange)
+            is_duration = option.metavar == "T"  # its parser takes only text
             try:
-                (option.type if is_range else _TIMES).convert(value, option, ctx)
+                (_TIMES if is_duration else option.type).convert(value, option, ctx)
             except click.BadParameter as error:
                 raise DscheckError(f"{path} has an invalid {option.name}: {error.message}") from None

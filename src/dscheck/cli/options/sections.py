@@ -22,6 +22,7 @@ Decorator = Callable[[Any], Any]
 
 _ARGUMENTS: Final = "dscheck.parsed_arguments"
 """The key in `Context.meta` of the arguments that the command has parsed."""
+MAIN_SECTION: Final = "Main options"
 _LAST_SECTIONS: Final = ("Limits", "Long searches", "Random walks", "Output", "Help")
 """The help shows these after the sections that are special to a command."""
 
@@ -62,6 +63,11 @@ class SectionedCommand(click.Command):
     taken for an argument. `explain_switch_values` replaces the resulting error by one that names this cause.
     """
 
+    def __init__(self, *args: Any, main_options: Sequence[str] = (), **attributes: Any) -> None:
+        """`main_options` are the flags that most users need, with which the help begins."""
+        super().__init__(*args, **attributes)
+        self.main_options = main_options
+
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[_ARGUMENTS] = tuple(args)  # the parser empties the list
         with explain_switch_values(ctx, ctx.meta[_ARGUMENTS]):
@@ -84,17 +90,23 @@ class SectionedCommand(click.Command):
         """Return the help, escaped because parts of it come from the model."""
         return escape_lines(super().get_help(ctx))
 
+    def group_options(self, ctx: click.Context) -> dict[str, list[click.Option]]:
+        """Return the options that the help lists, by heading and in its order."""
+        listed = [one for one in self.get_params(ctx) if isinstance(one, click.Option) and not one.hidden]
+        # By name, since a parameter of the model may have taken an option's flag.
+        names = {flag: param.name for param in self.params for flag in param.opts}
+        main = [one for flag in self.main_options for one in listed if one.name == names[flag]]
+        sections = {MAIN_SECTION: main} if main else {}
+        for one in listed:
+            if one not in main:
+                sections.setdefault(getattr(one, "section", "Help"), []).append(one)
+        last = {title: sections.pop(title) for title in _LAST_SECTIONS if title in sections}
+        return sections | last
+
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        sections: dict[str, list[tuple[str, str]]] = {}
-        for param in self.get_params(ctx):
-            record = param.get_help_record(ctx)
-            if record is not None and isinstance(param, click.Option):
-                sections.setdefault(getattr(param, "section", "Help"), []).append(record)
-        titles = [title for title in sections if title not in _LAST_SECTIONS]
-        titles += [title for title in _LAST_SECTIONS if title in sections]
-        for title in titles:
+        for title, options in self.group_options(ctx).items():
             with formatter.section(title):
-                formatter.write_dl(sections[title])
+                formatter.write_dl([record for one in options if (record := one.get_help_record(ctx))])
 
 
 def option(section: str, *names: str, **attributes: Any) -> Decorator:

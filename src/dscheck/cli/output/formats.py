@@ -2,7 +2,7 @@
 
 A command declares its formats once, and uses that object three times:
 
-    _outputs = Outputs(Output("json", "Write the full result as JSON.", JSON))
+    _outputs = Outputs(Output(shared_options.JSON, JSON))
 
     @_outputs                                      # adds --json FILE and --force
     def command(**options):
@@ -23,10 +23,12 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import click
 
-from dscheck.cli.options.sections import option
+from dscheck.cli.options.common import derive_option
 from dscheck.cli.output.console import show
 from dscheck.cli.output.files import FORCE, check_output_path, check_replaceable, is_stdout, write_text
+from dscheck.common import shared_options
 from dscheck.common.files import is_stream
+from dscheck.common.options import Option
 from dscheck.common.text import Line, escape_lines
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -36,10 +38,9 @@ _PREFIX: Final = "output_"
 
 
 class Output(NamedTuple):
-    """One output format, requested with the option `--NAME`."""
+    """One output format."""
 
-    name: str
-    help: str
+    option: Option
     writer: str
     """The `module:function` that renders an outcome as text, or returns None if there is nothing to render.
 
@@ -48,6 +49,10 @@ class Output(NamedTuple):
 
     is_file_optional: bool = False
     """Whether the option alone stands for standard output."""
+
+    @property
+    def name(self) -> str:
+        return self.option.flags[0].removeprefix("--")
 
     def render(self, outcome: Any) -> str | None:
         module, _, name = self.writer.partition(":")
@@ -59,15 +64,11 @@ JSON: Final = "dscheck.cli.output.formats:render_json"
 HTML: Final = "dscheck.cli.output.formats:render_html"
 VERIFICATION_JUNIT: Final = "dscheck.consistency.reports.junit:render_junit"
 DIAGRAMS: Final = (
-    Output("html", "Write an HTML page with a sequence diagram.", HTML),
-    Output("svg", "Write the sequence diagram as SVG.", "dscheck.cli.output.diagrams:render_svg"),
-    Output(
-        "mermaid",
-        "Write the sequence diagram in Mermaid format.",
-        "dscheck.cli.output.diagrams:render_mermaid",
-    ),
-    Output("itf", "Write the trace in the Informal Trace Format.", "dscheck.cli.output.diagrams:render_itf"),
-    Output("dot", "Write the trace in Graphviz format.", "dscheck.cli.output.diagrams:render_dot"),
+    Output(shared_options.HTML, HTML),
+    Output(shared_options.SVG, "dscheck.cli.output.diagrams:render_svg"),
+    Output(shared_options.MERMAID, "dscheck.cli.output.diagrams:render_mermaid"),
+    Output(shared_options.ITF, "dscheck.cli.output.diagrams:render_itf"),
+    Output(shared_options.DOT, "dscheck.cli.output.diagrams:render_dot"),
 )
 """The outputs that `explore` and `replay` share."""
 
@@ -92,25 +93,15 @@ class Outputs:
         self._outputs, self._other_outputs = outputs, other_outputs
 
     def __call__(self, function: F) -> F:
-        path_type = click.Path(dir_okay=False, path_type=Path)
         output_options = [*(_PREFIX + output.name for output in self._outputs), *self._other_outputs]
-        add_force = option(
-            "Output",
-            FORCE,  # the name under which the command gets the flag
-            "--force",
-            is_flag=True,
-            help="Overwrite files of another kind or origin.",
-            # The flag is reported as having no effect if none of these options is given.
-            no_effect=[dict.fromkeys(output_options, False)],
-        )
-        function = add_force(function)
+        force = shared_options.FORCE.adapt(no_effect=(dict.fromkeys(output_options, False),))
+        function = derive_option(FORCE, force, default=False)(function)
         # Decorators apply from the bottom up, so this keeps the declared order in `--help`.
         for output in reversed(self._outputs):
-            names = (f"{_PREFIX}{output.name}", f"--{output.name}")
-            value: dict[str, Any] = {"metavar": "FILE"}
-            if output.is_file_optional:
-                value = {"metavar": "[FILE]", "is_flag": False, "flag_value": "-"}
-            function = option("Output", *names, type=path_type, help=output.help, **value)(function)
+            optional = (
+                {"metavar": "[FILE]", "is_flag": False, "flag_value": "-"} if output.is_file_optional else {}
+            )
+            function = derive_option(_PREFIX + output.name, output.option, **optional)(function)
         return function
 
     def pop_files(self, options: dict[str, Any], *, inputs: Iterable[Path] = ()) -> dict[str, Path]:

@@ -185,8 +185,23 @@ def find_violated_levels(name: str, common_name: str) -> frozenset[str]:
     return frozenset(get_level_name(base, order) for base in BASES if names & _VIOLATING_ANOMALIES[base])
 
 
+ELLE_NAMES: Final = {
+    "causal-cerone": "causal",
+    "parallel-snapshot-isolation": "parallel-snapshot",
+    "conflict-serializable": "serializable",
+    "pl-1": "read-uncommitted",
+    "pl-2": "read-committed",
+    "pl-2.99": "repeatable-read",
+    "pl-3": "serializable",
+    "pl-si": "snapshot-isolation",
+    "pl-ss": "strict-serializable",
+}
+"""dscheck's names for those of Elle's consistency models that are called differently."""
+
+
 def canonicalize(name: str) -> str:
-    """Return a level's name in LEVELS: accept `strict-` for `strong-`, and a redundant `strong-session-`."""
+    """Return a level's name in LEVELS. Accept Elle's, `strict-` for `strong-`, and a redundant prefix."""
+    name = ELLE_NAMES.get(name, name)
     base = next((base for base in BASES if name.endswith(base)), name)
     match name.removesuffix(base):
         case "strong-" | "strict-":

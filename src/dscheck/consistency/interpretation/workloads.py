@@ -37,18 +37,6 @@ _MAELSTROM_LEVELS: Final = {
 For a set, `lossless` requires that the last read has every acknowledged element. `convergent` requires that
 of each final read, and so is stricter.
 """
-ELLE_NAMES: Final = {
-    "causal-cerone": "causal",
-    "parallel-snapshot-isolation": "parallel-snapshot",
-    "conflict-serializable": "serializable",
-    "pl-1": "read-uncommitted",
-    "pl-2": "read-committed",
-    "pl-2.99": "repeatable-read",
-    "pl-3": "serializable",
-    "pl-si": "snapshot-isolation",
-    "pl-ss": "strict-serializable",
-}
-"""dscheck's names for those of Elle's consistency models that are called differently."""
 _SOURCES: Final = {"folder": "the folder's name", "operations": "the operations"}
 """From what the reader has inferred the workload, in words."""
 
@@ -88,7 +76,7 @@ def choose_levels(history: History) -> tuple[tuple[str, ...], tuple[Guess, ...]]
 def _translate_models(history: History, models: object) -> tuple[str, ...]:
     """Return the isolation levels for Elle's comma-separated consistency models."""
     names = str(models or "strict-serializable").lower().replace(",", " ").split()
-    levels = tuple(isolation_levels.canonicalize(ELLE_NAMES.get(name, name)) for name in names)
+    levels = tuple(isolation_levels.canonicalize(name) for name in names)
     for name, level in zip(names, levels, strict=True):
         if level not in isolation_levels.LEVELS:
             raise DscheckError(

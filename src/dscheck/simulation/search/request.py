@@ -19,16 +19,22 @@ from typing import Annotated, Final, get_args
 from dscheck.common.account import check_strictness
 from dscheck.common.cluster import Cluster
 from dscheck.common.option_names import format_option
-from dscheck.common.options import (
+from dscheck.common.options import Option, OptionError, from_arguments, require_positive
+from dscheck.common.shared_options import (
     ALLOW_VACUOUS,
     CLUSTER,
+    CONSISTENCY,
+    DURATION,
+    FAULT,
+    NODES,
+    RATE,
+    RECOVERY_TIMEOUT,
+    RUNS,
+    SEED,
+    SHRINK,
     STRICT,
     TIME,
     WORKERS,
-    Option,
-    OptionError,
-    from_arguments,
-    require_positive,
 )
 from dscheck.common.spelling import suggest
 from dscheck.consistency.replication.availability import LEVEL as AVAILABLE
@@ -46,18 +52,14 @@ from dscheck.simulation.topologies import TOPOLOGIES
 DEFAULTS: Final = Settings()
 DEFAULT_RUNS: Final = 100
 
-_NODES: Final = Option("Nodes", "integer", "Number of nodes.", maximum=MAX_NODES)
+_NODES: Final = NODES.adapt(section="Nodes", maximum=MAX_NODES)
 _REAL_TIME: Final = Option(
     "Nodes", "flag", "Run without the supervisor, in real time. Such runs do not repeat."
 )
-_FAULTS: Final = Option(
-    "Faults and network",
-    "choice",
-    f"Fault to inject; repeatable. Each run draws its own mix of them. One of: {', '.join(FAULTS)}.",
-    flags=("--fault",),
+_FAULTS: Final = FAULT.adapt(
+    f"Each run draws its own mix of them. One of: {', '.join(FAULTS)}.",
+    section="Faults and network",
     choices=FAULTS,
-    metavar="FAULT",
-    is_repeatable=True,
 )
 _LATENCY: Final = Option(
     "Faults and network",
@@ -78,18 +80,8 @@ _TOPOLOGY: Final = Option(
 _LATE_REPLIES: Final = Option(
     "Faults and network", "flag", "Give a restarted node the replies to the requests of its earlier process."
 )
-_SECONDS: Final = Option(
-    "Runs",
-    "duration",
-    "Simulated time of a run, before its recovery.  [default: drawn for each run]",
-    flags=("--for",),
-)
-_RATE: Final = Option(
-    "Runs",
-    "text",
-    "Total calls per simulated second, if clients are idle.  [default: drawn for each run]",
-    metavar="N",
-)
+_SECONDS: Final = DURATION.adapt("The time is simulated.", default_text="drawn for each run")
+_RATE: Final = RATE.adapt(default_text="drawn for each run")
 _CONCURRENCY: Final = Option(
     "Runs", "text", "Number of clients, such as 6, or 2n for two on each node.", metavar="N"
 )
@@ -98,37 +90,17 @@ _SETTLE: Final = Option(
     "duration",
     "Simulated time for replicas to converge before the final reads.  [default: 10s or more]",
 )
-_RUNS: Final = Option(
-    "Runs", "integer", f"Number of runs.  [default: {DEFAULT_RUNS}; fewer in real time; no limit with --time]"
-)
-_SEED: Final = Option(
-    "Runs", "integer", "Number of the first run. A run's number decides all that it draws.", minimum=0
-)
-_CONSISTENCY: Final = Option(
-    "Checks",
-    "text",
-    "Level to check; repeatable.  [default: the workload's]",
-    metavar="LEVEL",
-    is_repeatable=True,
-)
-_TIME: Final = TIME._replace(
-    help="Limit on real time, such as 90s or 5m. Reaching it before --runs makes the verdict undecided."
-)
-_SHRINK: Final = Option(
-    "Limits",
-    "integer",
-    "Most runs for shrinking a failure; 0 turns it off.",
-    minimum=0,
-    no_effect=({"real_time": True},),
-)
+_RUNS: Final = RUNS.adapt(default_text=f"{DEFAULT_RUNS}; fewer in real time; no limit with --time")
+_SEED: Final = SEED.adapt("It is that of the first run; each further run has the next number.")
+_CONSISTENCY: Final = CONSISTENCY.adapt(default_text="the workload's")
+_TIME: Final = TIME.adapt("Without --runs, the search uses all of it, and may hold.")
+_SHRINK: Final = SHRINK.adapt(no_effect=({"real_time": True},))
 _REPLY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time that a client waits for a reply.")
 _INIT_TIMEOUT: Final = Option("Limits", "duration", "Simulated time for a node to reply to `init`.")
-_RECOVERY_TIMEOUT: Final = Option("Limits", "duration", "Simulated time to work again after the last fault.")
 _MAX_MESSAGES: Final = Option("Limits", "integer", "Most messages in a run.  [default: depends on its size]")
 _MAX_OUTPUT: Final = Option(
     "Limits", "size", "Most output of all nodes in a run.  [default: depends on its size]"
 )
-_WORKERS: Final = WORKERS._replace(help="Number of parallel runs.  [default: one per core]")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -156,10 +128,10 @@ class SimulationRequest:
     shrink: Annotated[int, _SHRINK] = 200
     reply_timeout: Annotated[float, _REPLY_TIMEOUT] = DEFAULTS.reply_timeout / SECOND
     init_timeout: Annotated[float, _INIT_TIMEOUT] = DEFAULTS.init_timeout / SECOND
-    recovery_timeout: Annotated[float, _RECOVERY_TIMEOUT] = DEFAULTS.recovery_timeout / SECOND
+    recovery_timeout: Annotated[float, RECOVERY_TIMEOUT] = DEFAULTS.recovery_timeout / SECOND
     max_messages: Annotated[int | None, _MAX_MESSAGES] = None
     max_output: Annotated[int | None, _MAX_OUTPUT] = None
-    workers: Annotated[int | None, _WORKERS] = None
+    workers: Annotated[int | None, WORKERS] = None
     # The machines among which the runs are distributed.
     cluster: Annotated[str | Cluster | None, CLUSTER] = None
 

@@ -22,7 +22,7 @@ from typing import Any, Final
 from dscheck.common.errors import DscheckError
 from dscheck.common.option_names import format_option
 from dscheck.consistency.level_result import INTERRUPT_REASON
-from dscheck.consistency.levels import resolve
+from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import Plan, require_range
 from dscheck.harness.relocation import Place, keep_class_name
 from dscheck.recording.lookup import format_source, parse_file_path
@@ -191,9 +191,9 @@ class ServerSetup(Setup):
         return self.system.system_class.name
 
     @property
-    def _level(self) -> str:
-        """The level to check instead of the system's: the user's, else the workload's own, else empty."""
-        return self.consistency[0] if self.consistency else self.workload.workload_class.verify_level
+    def _levels(self) -> str | tuple[str, ...]:
+        """The levels to check instead of the system's: the user's, else the workload's own, else none."""
+        return self.consistency or self.workload.workload_class.verify_level
 
     def describe_clients(self) -> str:
         return f"{format_option('clients')} is {self.settings.concurrency}"
@@ -207,8 +207,7 @@ class ServerSetup(Setup):
         self.system.check(self.settings.faults)
         require_offered(self.system.system_class, self.workload())
         validate_level_names(self.system.system_class, self.workload.workload_class.verify_level)
-        for level in self.consistency:
-            resolve(level)
+        split_levels(self.consistency)
         if self.workload.workload_class.needs == "revisions":
             raise DscheckError(f"cannot simulate the workload {self.workload.name}: its watches need threads")
         try:
@@ -236,7 +235,7 @@ class ServerSetup(Setup):
         if not run.outcomes:  # no call was recorded
             return conclude_check(run, None)
         history, system = read_history(run.history), self.system
-        verification = check_run(history, system.system_class, system.full_level, self._level, seconds)
+        verification = check_run(history, system.system_class, system.full_level, self._levels, seconds)
         if verification.abort_reason == INTERRUPT_REASON:
             raise KeyboardInterrupt
         if run.may_catch_up:

@@ -19,6 +19,7 @@ from dscheck.common.errors import DscheckError
 from dscheck.common.interrupts import interruptible
 from dscheck.common.limits import Progress
 from dscheck.common.options import OptionError, from_arguments
+from dscheck.consistency.levels import split_levels
 from dscheck.harness.plan import get_fault_kind
 from dscheck.recording.faults import FAILOVER
 from dscheck.recording.faults import FAULTS as REAL_FAULTS
@@ -58,7 +59,7 @@ def simulate_system(
     longest: int = 4,
     runs: int | None = None,
     seed: int = 0,
-    consistency: str | None = None,
+    consistency: str | Sequence[str] | None = None,
     allow_vacuous: bool = False,
     strict: bool = False,
     time: float | None = None,
@@ -87,7 +88,7 @@ def simulate_system(
         skew: the Zipf exponent for choosing a key; with 0, all keys are equally likely.
         longest: the most reads and writes in a transaction.
         runs: the number of runs. Default: as many as fit into `time`, or else 20.
-        consistency: the level to check, instead of the one that the system promises.
+        consistency: the level or levels to check, instead of the one that the system promises.
         allow_vacuous: report "holds" even if nothing was tested.
         strict: report undecided instead of "holds" after any warning.
         time: the limit on the real time of the search, whereas `seconds` is the simulated length of a run.
@@ -126,7 +127,7 @@ def simulate_system(
         else [_translate_fault(name) for name in faults if name not in own],
         concurrency=clients,
         runs=DEFAULT_RUNS if runs is None and time is None else runs,
-        consistency=[consistency] if consistency else [],
+        consistency=split_levels(consistency or ()),
         init_timeout=start_timeout,
     )
     factory = SystemWorkloadFactory(

@@ -28,20 +28,14 @@ from dscheck._compat.reported_names import to_plain_json
 from dscheck.checker.search.omissions import format_exceptions
 from dscheck.checker.search.outcome import ModelOutcome
 from dscheck.checker.search.proof.bounded_search import BaseCaseStats
-from dscheck.checker.search.request import PROPERTIES
 from dscheck.checker.traces.finding import Finding
 from dscheck.checker.traces.terminal import format_finding, format_start, format_step
 from dscheck.checker.traces.trace import Trace, TraceMessage
 from dscheck.common.formatting import format_duration, join_with_and, plural
 from dscheck.common.limits import STOP_REASONS
-from dscheck.common.options import (
-    MEMORY,
-    STRICT,
-    TIME,
-    Option,
-    require_positive,
-)
+from dscheck.common.options import Option, require_positive
 from dscheck.common.report.tree import Block, Figure, Paragraph, Preformatted
+from dscheck.common.shared_options import MEMORY, PROPERTIES, STRICT, TIME
 from dscheck.common.stored import PROOF
 from dscheck.common.text import Line
 from dscheck.common.verdict import Verdict
@@ -59,9 +53,7 @@ class ProofRequest:
         bool,
         Option("Proof", "flag", "Drop lemmas that are not inductive, and try again with the rest (Houdini)."),
     ] = False
-    properties: Annotated[
-        tuple[str, ...] | None, PROPERTIES._replace(help="Prove only this @always property; repeatable.")
-    ] = None
+    properties: Annotated[tuple[str, ...] | None, PROPERTIES.adapt("It must be an @always.")] = None
     time: Annotated[float | None, TIME] = None
     memory: Annotated[int | None, MEMORY] = None
     search: Annotated[
