@@ -15,11 +15,12 @@
     accounting           records guesses and omissions in the history's account
     alternatives         attaches alternative readings; `stored_readings` turns them into plain data
     unused_columns/      finds ignored data that may matter
-    not_found            one ambiguity each: an error that may mean "not found",
-    placeholders         a result that may mean the same,
-    unwritten_values     values that were misread (this and the last use `accesses`),
-    url_keys             keys with a query,
-    simultaneous_calls   and calls of one process with equal times
+    not_found            detects errors that may mean "not found"
+    placeholders         detects results that may mean "not found"
+    unwritten_values     detects values that may have been misread
+    accesses             lists the values that are written and read, for those two
+    url_keys             detects keys that are URLs with a query
+    simultaneous_calls   orders the calls of one process that have equal times
     python_objects       makes a history of dicts or tuples; `capture/` records one from running code
     writing              converts a history; `losses` and `lost_hints` list what the copy lacks
     partitioning         splits a history that does not fit in memory
@@ -27,8 +28,8 @@
 
 Terms (account and verdict are defined in `dscheck.common`):
 
-- A *history row* is one operation, or its index in the columns of a `History`. A transaction is one row. A
-  row of an input file is a table row.
+- A *history row* is one operation, or its index in the columns of a `History`. A transaction is one row;
+  identifiers call its micro-operations steps. A row of an input file is a table row.
 - A *value code* is the integer that stands for a process, key, argument or result (dictionary encoding).
 - An *event position* is the rank of an invocation or a completion among all of them. Checkers compare
   positions; clock times are optional.

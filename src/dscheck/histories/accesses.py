@@ -1,4 +1,4 @@
-"""List the values that a history writes and reads, as the integer codes that `history.values` translates.
+"""List the codes of the values that a history writes and reads.
 
 `put(k, 1), cas(k, [1, 2]), get(k) -> 2, get(j) -> nil` writes 1 and 2, and reads 2.
 """
@@ -16,12 +16,9 @@ from dscheck.specifications.functions import ArgumentKind, Effect, ResultKind
 from dscheck.specifications.meanings import meanings
 
 SAMPLE_ROWS: Final = 2_000
-"""The most rows that a sample is taken from."""
 
 
 class Accesses(NamedTuple):
-    """The value codes that a history writes and reads."""
-
     written: Codes
     read: Codes
     """The results of the successful reads that found something."""

@@ -1,8 +1,5 @@
 """Record a reader's guesses and omissions in the account of a history.
 
-The account is the part of a result that lists what was assumed and what was left out. An omission that may
-hide a violation is a *doubt*: it turns "holds" into "undecided".
-
 >>> print(count_omission(3, "line", "from other loggers").what)
 3 lines
 >>> print(name_omission("column", ["host", "level"]).what)
@@ -36,8 +33,7 @@ def with_account(
     if omissions and warn:
         hints = {**hints, "warnings": [*hints.get("warnings", ()), *map(_format_warning, omissions)]}
     added = Account(guesses=tuple(guesses), left_out=omissions)
-    # The log of a store such as etcd may later be read again, with its versions, as `history.versioned`. That
-    # history needs the same entries.
+    # `history.versioned` is the same input, so it needs the same entries.
     add_to_versioned = partial(with_account, guesses=added.guesses, left_out=omissions, warn=warn)
     return replace(change_versioned(history, add_to_versioned), hints=hints, account=history.account + added)
 
@@ -60,10 +56,6 @@ def count_omission(
 def name_omission(
     kind: str, names: Iterable[str], reason: str = "not used", *, remedy: str = "", ignored: bool = False
 ) -> Omission:
-    """Return the omission of columns, fields or tables by name.
-
-    `kind` is a singular noun. `remedy` and `ignored` are as for `count_omission`.
-    """
     labels = [name or '""' for name in names]
     noun = f"{kind}s" if len(labels) > 1 else kind
     what = f"{noun} {shorten_input(', '.join(labels))}"
@@ -71,15 +63,11 @@ def name_omission(
 
 
 def guess_initial_value(history: History) -> list[Guess]:
-    """Return as a guess the initial value in `hints`, the reader's notes on the history, if there is one.
-
-    A reader calls this if it has inferred that value itself.
-    """
+    """Return the initial value in `hints` as a guess, for a reader that has inferred it."""
     return [Guess("initial", json.dumps(history.hints["initial"]))] if "initial" in history.hints else []
 
 
 def list_other_warnings(history: History) -> list[str]:
-    """Return the reader's warnings that the account does not contain."""
     repeated = set(map(_format_warning, history.account.left_out))
     return [text for text in history.hints.get("warnings", ()) if text not in repeated]
 

@@ -1,20 +1,11 @@
 """Attach alternative readings to a history, so that no guess of a reader decides a verdict.
 
-`get(k) -> error "no such key"` may be a failed read, or a read that found nothing. Each interpretation is a
-*reading*. The reader builds the history by the first, and attaches an `Alternative` with the second.
-`consistency/readings.py` checks both, and the verdict is undecided if they disagree.
+`get(k) -> error "no such key"` may be a failed read, or a read that found nothing. The reader builds the
+history by the first reading, and attaches an `Alternative` with the second. The verdict is undecided if the
+two disagree.
 
-A reading that might reveal a violation, as this one might, comes with a *doubt*: an entry in the history's
-account that blocks "holds" until the reading has passed too. A reading that might only explain a violation
-needs none.
-
-The functions `with_...` attach readings. The others are the usual changes that turn a history into another
-reading. They take the history last, so that `partial(fail_operations, rows)` is a `Change`.
-
-A history has one array for each column, with a *row* for each operation, and a `Mask` selects rows. An
-operation's `outcome` may be `FAIL` (it had no effect) or `INFO` (it is indeterminate). `invoked` and
-`returned` are *positions*: the ranks of these events in the history. An indeterminate operation has `returned
-== NEVER`. Keys and values are integer codes, and `NIL` is the code of None.
+The functions that turn a history into another reading take the history last, so that
+`partial(fail_operations, rows)` is a `Change`.
 """
 
 from __future__ import annotations
@@ -35,7 +26,6 @@ from dscheck.histories.values import NIL
 
 Mask = npt.NDArray[np.bool_]
 Change = Callable[[History], History]
-"""Turns a history into another reading of the same rows."""
 
 _MERGED_COLUMNS: Final = ("process", "outcome", "key", "argument", "result", "returned", "return_time")
 
@@ -47,19 +37,14 @@ def with_alternatives(history: History, *alternatives: Alternative) -> History:
 def with_alternative_on_keys(history: History, alternative: Alternative) -> History:
     """Add the reading that anything may have happened on `alternative.keys`, which explains violations there.
 
-    A log of a key-value store may have a second history, `history.versioned`, which includes the versions.
-    `change_versioned` adds the reading to that one too, if it exists. There the reading applies to all keys
-    (`keys=None`), because that history has other codes for them.
+    In `history.versioned` the reading applies to all keys, because that history has other codes for them.
     """
     add = partial(with_alternative_on_keys, alternative=replace(alternative, keys=None))
     return with_alternatives(change_versioned(history, add), alternative)
 
 
 def with_doubts(history: History, doubts: Sequence[Omission], *changes: Change, warn: bool = True) -> History:
-    """Add doubts to the account, and a reading for each change. The doubts are cleared if all these pass.
-
-    `warn` says whether the doubts are also shown as warnings.
-    """
+    """Add doubts to the account, and a reading for each change. The doubts are cleared if all these pass."""
     alternatives = (Alternative(doubts[0].reason, change=change, doubts=tuple(doubts)) for change in changes)
     return with_alternatives(with_account(history, left_out=doubts, warn=warn), *alternatives)
 
@@ -70,7 +55,6 @@ def with_unknown_outcomes(history: History, rows: Mask, doubt: Omission) -> Hist
 
 
 def _restore_outcomes(rows: Mask, recorded: History, history: History) -> History:
-    """The reading in which these indeterminate operations ended as they did in `recorded`."""
     rows = rows & (history.outcome == INFO)
     names = ("outcome", "returned", "result")
     columns: dict[str, Any] = {
@@ -113,7 +97,7 @@ def apply_differences(base: History, read_again: Callable[[], History], history:
         outcome   FAIL      OK             FAIL       OK
     """
     other = read_again()
-    # `line` is each operation's line in the input. Rows can be merged only if they correspond.
+    # Rows can be merged only if they correspond.
     if not np.array_equal(other.line, base.line):
         raise HistoryError("under another reading, the input has other operations")
     columns: dict[str, Any] = {
@@ -126,8 +110,7 @@ def apply_differences(base: History, read_again: Callable[[], History], history:
     # Positions from two numberings cannot be mixed, so both columns are then taken whole.
     if not np.array_equal(other.invoked, base.invoked):
         columns |= {"invoked": other.invoked, "returned": other.returned}
-    # `micro` has the reads and writes within transactions. It is a table with rows of its own, so it is taken
-    # whole too.
+    # The micro-operations have rows of their own, so they are taken whole too.
     if other.micro is not base.micro:
         columns["micro"] = other.micro
     changed = replace(history, **columns, **_merge_functions(base, other, history))
@@ -139,9 +122,8 @@ def apply_differences(base: History, read_again: Callable[[], History], history:
 def _merge_functions(base: History, other: History, history: History) -> dict[str, Any]:
     """Return the fields `functions` and `function` with the calls that `other` renamed, if any.
 
-    `functions` lists a history's function names, and the column `function` has each row's index into that
-    list. Each history has its own list, so rows are compared by name. The merged list begins with that of
-    `history`, whose indices therefore stay valid.
+    Each history numbers its functions differently, so rows are compared by name. The merged list begins with
+    that of `history`, whose indices therefore stay valid.
     """
     names = tuple(dict.fromkeys((*history.functions, *other.functions)))
     differs = np.array(other.functions)[other.function] != np.array(base.functions)[base.function]

@@ -7,13 +7,6 @@
 >>> history = builder.build()
 >>> [history.operation(row).outcome for row in (write, read)]  # the write got no response
 ['info', 'ok']
-
-An operation's *outcome* is OK (it took effect), FAIL (it certainly did not) or INFO. INFO means
-*indeterminate*: the operation may take effect at any time after its invocation, or never. So it has no
-completion, and ends at NEVER, the greatest 64-bit integer.
-
-A `History` stores the operations in columns, with one *row* for each. It stores a value as a *code*, an
-integer that `Values.code` assigns, and that is equal for equal values.
 """
 
 from __future__ import annotations
@@ -30,13 +23,11 @@ from dscheck.histories.simultaneous_calls import sort_calls
 from dscheck.histories.values import Values
 
 Micro = tuple[str, Any, Any]
-"""A step of a transaction (a micro-operation) as (kind, key, value), such as `("w", "x", 1)`."""
+"""A micro-operation as (kind, key, value), such as `("w", "x", 1)`."""
 
 
 @dataclass(slots=True)
 class _Row:
-    """One operation. Its process, key, argument and result are codes of `Builder.values`."""
-
     process: int
     function: str
     key: int
@@ -78,7 +69,6 @@ class Builder:
     _ticks: int = 0
     """The number of events so far, which serves as the time if none is given."""
     _timed: bool = False
-    """Whether a time was given."""
 
     def invoke(
         self,
@@ -214,7 +204,6 @@ class Builder:
         return self._ticks
 
     def _build_micro(self, rows: list[_Row]) -> MicroOperations:
-        """Concatenate the steps of all rows. Those of row i are at `offsets[i]:offsets[i + 1]`."""
         code = self.values.code
         steps = [micro for row in rows for micro in row.micro]
         return MicroOperations(
@@ -226,10 +215,9 @@ class Builder:
 
 
 def positions(began: np.ndarray, ended: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the positions of the invocations and of the completions, given their times `began` and `ended`.
+    """Return the event positions of the invocations and of the completions, given their times.
 
-    A position is the rank of an event among all invocations and completions. At equal times invocations come
-    first, and then lower rows. A completion at NEVER has the position NEVER.
+    At equal times invocations come first, and then lower rows. A completion at NEVER has the position NEVER.
 
     >>> positions(np.array([10, 30]), np.array([30, 40]))  # they touch, and so count as concurrent
     (array([0, 1]), array([2, 3]))

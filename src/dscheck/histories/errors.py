@@ -2,9 +2,6 @@
 
 >>> print(HistoryError("the process is missing", file="run.jsonl", line=7, fix="add a process field"))
 run.jsonl, line 7: the process is missing; add a process field
-
-For a log of an unknown shape, the usual advice is to let dscheck *draft a mapping*: to generate a Python
-function from the log's records to operations, which the user then completes.
 """
 
 from __future__ import annotations
@@ -31,7 +28,6 @@ _LONG_WORD: Final = re.compile(rf"\S{{{_MAX_WORD_CHARS},}}")
 
 @contextmanager
 def use_draft_command(command: str) -> Iterator[None]:
-    """Set the command line that `advise_draft` quotes inside this block."""
     token = _draft_command.set(command)
     try:
         yield
@@ -44,7 +40,6 @@ def advise_draft() -> str:
 
 
 def advise_draft_instead() -> str:
-    """Return the sentence that ends a list of options which the user must give for a table."""
     return f"These options may reveal more questions. To see all at once, {advise_draft()}."
 
 
@@ -54,7 +49,6 @@ def shorten_input(text: str) -> str:
 
 
 def shorten_words(text: str) -> str:
-    """Shorten each very long word, such as a key or a value from the input."""
     return _LONG_WORD.sub(lambda word: shorten(word[0], _MAX_WORD_CHARS), text)
 
 

@@ -7,9 +7,6 @@ and when that completes. Only the names show which action stops which (`pair_nem
 >>> actions = [("start-partition", 2), ("start-partition", 3), ("stop-partition", 8), ("stop-partition", 9)]
 >>> pair_nemesis_faults(Note(0, "info", name, None, position, 0) for name, position in actions)
 (Event(name='start-partition', begin=2, end=9, detail=''),)
-
-The result's `begin` and `end` are positions among the invocations and completions of the clients' calls. The
-end of a fault that is never stopped is NEVER.
 """
 
 from __future__ import annotations
@@ -37,8 +34,6 @@ class Note(NamedTuple):
 
 @dataclass(slots=True)
 class _OpenFault:
-    """A fault or a nemesis action that has begun, but not ended yet."""
-
     name: str
     begin: int
     details: list[str]
@@ -70,14 +65,14 @@ def pair_marked_faults(notes: Iterable[Note]) -> tuple[Event, ...]:
 
 
 def pair_nemesis_faults(notes: Iterable[Note]) -> tuple[Event, ...]:
-    """Derive faults from Jepsen's nemesis, which logs each action twice: on invocation and on completion.
+    """Derive faults from the actions of Jepsen's nemesis.
 
     A fault lasts from the invocation of the action that starts it to the completion of the one that stops it.
     Any other action becomes an event of its own duration.
     """
     events: list[Event] = []
     open_faults: list[_OpenFault] = []
-    action: _OpenFault | None = None  # the action that is invoked, but not completed
+    action: _OpenFault | None = None
     for note in notes:
         # Two consecutive records with the same name are the invocation and the completion of one action.
         if action is None or action.name != note.name:
@@ -94,7 +89,6 @@ def pair_nemesis_faults(notes: Iterable[Note]) -> tuple[Event, ...]:
 
 
 def _finish_action(action: _OpenFault, end: int, events: list[Event], open_faults: list[_OpenFault]) -> None:
-    """Handle a completed nemesis action: it stops a fault, starts one, or is an event by itself."""
     for fault in reversed(open_faults):
         if _is_stop_action(action.name, fault.name):
             open_faults.remove(fault)
@@ -126,7 +120,7 @@ def _is_stop_action(name: str, fault: str) -> bool:
 
     So `start` has two meanings: it restarts killed nodes if a kill is open, and otherwise begins a fault.
     """
-    if name.startswith("stop") and fault.startswith("start"):  # stop-x ends start-x, and stop ends any
+    if name.startswith("stop") and fault.startswith("start"):
         return name.removeprefix("stop") in ("", fault.removeprefix("start"))
     if name == "stop":
         return fault.startswith(("partition", "pause"))

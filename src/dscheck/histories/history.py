@@ -7,15 +7,8 @@ Suppose that ann writes 5 while bob reads it, and that cat then starts a write w
     1    bob      read      OK       NIL       5       1        3
     2    cat      write     INFO     7         NIL     4        NEVER
 
-Each column is a numpy array, so that millions of operations need no Python objects. Values such as "ann" are
-stored as integer *codes*, which are equal exactly if the values are. NIL is the code of "no value", and the
-history's table `values` decodes the others. `invoked` and `returned` are *positions*: ranks in the order of
-all invocations and completions. The checkers compare positions; times are optional further columns.
-
-A transaction is one row. Its steps, which Jepsen calls *micro-operations*, are in `MicroOperations`.
-
-The *reader* is the code that parsed the input. What it guessed or left out goes into the history's *account*.
-A *doubt* is an entry of the account that may hide a violation, and so turns "holds" into "undecided".
+Each column is a numpy array, so that millions of operations need no Python objects. The table shows decoded
+values; the arrays hold their value codes.
 """
 
 from __future__ import annotations
@@ -33,7 +26,6 @@ from dscheck.common.account import Account, Omission
 from dscheck.histories.errors import HistoryError
 from dscheck.histories.values import NIL, Codes, Values
 
-# The outcomes of an operation.
 OK: Final = 0
 """The operation took effect, and its result is known."""
 FAIL: Final = 1
@@ -48,11 +40,10 @@ OUTCOMES: Final = ("ok", "fail", "info")
 NEVER: Final = 2**63 - 1
 """The completion position of an indeterminate operation."""
 
-# The kinds of the steps of a transaction.
+# The kinds of micro-operations.
 READ: Final = 0
 """The value is the one that was read, or NIL. It is unknown unless the transaction is OK."""
 WRITE: Final = 1
-"""A write of the value."""
 APPEND: Final = 2
 """Appends the value to the key's list. A READ of that key returns the whole list."""
 INCREMENT: Final = 3
@@ -82,15 +73,14 @@ class Operation(NamedTuple):
     invoked: int
     returned: int | None
     micro: tuple[tuple[str, Any, Any], ...]
-    """The steps of a transaction as (kind, key, value), in execution order."""
+    """The micro-operations as (kind, key, value), in execution order."""
 
 
 @dataclass(frozen=True, slots=True)
 class MicroOperations:
-    """The steps of all transactions, as columns. Those of row i are at `offsets[i]:offsets[i + 1]`."""
+    """The micro-operations of all transactions. Those of history row i are at `offsets[i]:offsets[i + 1]`."""
 
     offsets: npt.NDArray[np.int64]
-    """Shape (operations + 1,)."""
     kind: npt.NDArray[np.uint8]
     """READ, WRITE, ... This column, `key` and `value` have one entry per micro-operation."""
     key: Codes
@@ -98,15 +88,14 @@ class MicroOperations:
 
     @property
     def kinds(self) -> frozenset[int]:
-        """The kinds that occur."""
         return frozenset(kind for kind in range(len(MICRO_KINDS)) if (self.kind == kind).any())
 
     def owners(self) -> npt.NDArray[np.intp]:
-        """Return, for each step, the row of its transaction."""
+        """Return, for each micro-operation, the history row of its transaction."""
         return np.repeat(np.arange(len(self.offsets) - 1), np.diff(self.offsets))
 
     def select(self, kept: npt.NDArray[np.bool_]) -> MicroOperations:
-        """Return only the steps in this mask. Each transaction keeps its row."""
+        """Return only the micro-operations in this mask. Each transaction keeps its row."""
         offsets = np.concatenate([[0], np.cumsum(kept)])[self.offsets]
         return MicroOperations(offsets, self.kind[kept], self.key[kept], self.value[kept])
 
@@ -117,9 +106,9 @@ class Event:
 
     name: str
     begin: int
-    """A position, on the same scale as those of invocations and completions."""
+    """An event position."""
     end: int
-    """A position, or NEVER if the event did not end."""
+    """An event position, or NEVER if the event did not end."""
     detail: str = ""
 
 
@@ -160,7 +149,7 @@ class History:
     Get one from `read`, `Recorder.history` or `Builder.build`, and pass it to `verify`. The columns
     `process`, `key`, `argument` and `result` hold codes that `values` decodes; `operation` decodes a row.
 
-    Every invocation and completion has a distinct *position* in one total order. At equal times invocations
+    Every invocation and completion has a distinct position in one total order. At equal times invocations
     come first, so operations are closed intervals, and two that touch are concurrent. An operation precedes
     another in real time if and only if its `returned` is less than the other's `invoked`.
     """
@@ -191,7 +180,7 @@ class History:
     ordered_in_time: bool = True
     """Whether positions reflect real time. If False, `invoked` orders only the operations of each process."""
     micro: MicroOperations | None = None
-    """The steps of the transactions, or None if there are no transactions."""
+    """The micro-operations of the transactions, or None if there are no transactions."""
     begin_stamp: npt.NDArray[np.int64] | None = None
     """The database's own start timestamps of the transactions, if recorded. Only their order matters."""
     commit_stamp: npt.NDArray[np.int64] | None = None
@@ -302,12 +291,11 @@ class History:
         return bool((self.key != NIL).any())
 
 
-# Keys of `History.hints`, and their typed view.
 NODE_FAILURES: Final = "node_failures"
-"""The hint that lists each `NodeFailure` of a recorded run."""
+"""The hint that lists each `NodeFailure` of a test run."""
 
 FINDINGS: Final = "findings"
-"""The hint that lists each `Finding` of a recorded run."""
+"""The hint that lists each `Finding` of a test run."""
 
 WHOLE_FINAL_READS: Final = "whole_final_reads"
 """The hint behind `Metadata.has_whole_final_reads`."""
@@ -347,7 +335,6 @@ class Metadata(NamedTuple):
     is_truncated: bool
     """Whether the recording ended early."""
     is_maelstrom_run: bool
-    """Whether it comes from Maelstrom, Jepsen's workbench for distributed systems."""
     least_first: bool
     """Whether a priority queue returns its least element first."""
     total: Any
@@ -397,7 +384,6 @@ def _read_and_change(read: Callable[[], History], change: Callable[[History], Hi
 
 
 def list_columns(history: History) -> dict[str, Any]:
-    """Return, by name, the columns that the history has: the arrays with one entry for each row."""
     members = ((member.name, getattr(history, member.name)) for member in fields(history))
     return {name: column for name, column in members if isinstance(column, np.ndarray)}
 

@@ -1,11 +1,6 @@
 """Compare a history with its copy in another format, and describe what the copy has lost.
 
-    list_losses(original, copy)    # ["the real-time order of the operations", "the faults"]
-
-A history has one row for each operation, in numpy columns. `invoked` and `returned` are positions in the
-order of all events, and `returned` is NEVER if the outcome is unknown. Unless `ordered_in_time`, they order
-only the operations of each process. `micro` has the *steps* (reads and writes) of all transactions, or is
-None, and `micro.owners()` gives the row of each step's transaction.
+list_losses(original, copy)    # ["the real-time order of the operations", "the faults"]
 """
 
 from __future__ import annotations
@@ -63,7 +58,7 @@ def _without_failed(history: History) -> History:
 
 
 def _count_aborted_writes(history: History) -> Counter[tuple[Any, ...]]:
-    """Return the writes of aborted transactions as a multiset."""
+    """Return the multiset of (kind, key, value) that aborted transactions wrote."""
     micro = history.micro
     if micro is None:
         return Counter()
@@ -105,7 +100,6 @@ class _AlignedHistories:
     rows_after: npt.NDArray[np.int64]
 
     def diff_columns(self) -> Iterator[str]:
-        """Yield the differences outside transactions."""
         before, after = self.before, self.after
         if not self._has_same_values("process"):
             processes = [_number_by_appearance(history.process[rows]) for history, rows in self._sides()]
@@ -140,7 +134,6 @@ class _AlignedHistories:
             yield "the results that repeat their arguments"
 
     def diff_transactions(self) -> Iterator[str]:
-        """Yield the differences inside transactions, ignoring the reads of those that are not OK."""
         steps, steps_after = (_collect_steps(history, rows) for history, rows in self._sides())
         translate = partial(_translate_codes, self.before, self.after)
         has_same_counts = np.array_equal(steps.counts, steps_after.counts)
@@ -160,7 +153,6 @@ class _AlignedHistories:
             yield np.zeros(len(rows), np.bool_) if marks is None else marks[rows]
 
     def _has_same_values(self, name: str, mask: npt.NDArray[np.bool_] | bool = True) -> bool:
-        """Return whether a column of codes has the same values in both, in the pairs that `mask` selects."""
         first = getattr(self.before, name)[self.rows]
         second = _translate_codes(self.before, self.after, getattr(self.after, name)[self.rows_after])
         return bool(((first == second) | ~np.asarray(mask)).all())
@@ -174,24 +166,23 @@ class _AlignedHistories:
 
 
 class _Steps(NamedTuple):
-    """The steps of some transactions, one after another."""
+    """The micro-operations of some transactions, one after another; `counts` has their number in each."""
 
     counts: npt.NDArray[np.int64]
-    """The number of steps of each transaction."""
     kinds: npt.NDArray[np.int64]
     keys: npt.NDArray[np.int64]
     values: npt.NDArray[np.int64]
 
 
 def _collect_steps(history: History, rows: npt.NDArray[np.int64]) -> _Steps:
-    """Return the steps in the order of `rows`, without the reads of transactions that are not OK."""
+    """Return the micro-operations in the order of `rows`. Only OK transactions keep their reads."""
     micro = history.micro
     if micro is None:
         empty = np.zeros(0, np.int64)
         return _Steps(np.zeros(len(rows), np.int64), empty, empty, empty)
     owner = micro.owners()
     rank = np.empty(len(rows), np.int64)
-    rank[rows] = np.arange(len(rows))  # the position of each row in `rows`
+    rank[rows] = np.arange(len(rows))
     order = np.argsort(rank[owner], kind="stable")
     order = order[(micro.kind[order] != READ) | (history.outcome[owner[order]] == OK)]
     counts = np.bincount(rank[owner[order]], minlength=len(rows))
@@ -201,8 +192,7 @@ def _collect_steps(history: History, rows: npt.NDArray[np.int64]) -> _Steps:
 def _translate_codes(target: History, source: History, codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
     """Convert value codes of `source` into those of `target`.
 
-    Codes below COMPOUND stand for nil and small integers, and are the same in every history. Any other value
-    is numbered by each history separately, so each distinct one is decoded and encoded again.
+    Codes below COMPOUND (nil and small integers) are the same in every history.
     """
     interned = np.unique(codes[codes >= COMPOUND])
     if not len(interned):
@@ -213,13 +203,11 @@ def _translate_codes(target: History, source: History, codes: npt.NDArray[np.int
 
 
 def _number_by_appearance(codes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
-    """Replace each code with its rank in order of first appearance."""
     _, first, inverse = np.unique(codes, return_index=True, return_inverse=True)
     return _rank(first)[inverse]
 
 
 def _rank(numbers: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
-    """Return the position that each number has when they are sorted."""
     ranks = np.empty(len(numbers), np.int64)
     ranks[np.argsort(numbers, kind="stable")] = np.arange(len(numbers))
     return ranks

@@ -1,8 +1,7 @@
 """List the metadata that a history loses when it is converted to another format.
 
 A native file may declare that its registers start at 5. Jepsen's EDN has no header, so the converted file
-would be checked with registers that start at nil, and could get another verdict. `writing.write` reads each
-converted file back, and calls `list_lost_hints` to compare the `hints` (the metadata) of both histories.
+would be checked with registers that start at nil, and could get another verdict.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ _DESCRIPTIONS: Final = {
 _FLAGS: Final = ("partial", "incomplete", "whole_final_polls", "negative_balances", NODE_FAILURES, FINDINGS)
 """Hints whose false or empty value means the same as their absence."""
 _SHOWN_BY_STEPS: Final = ("list-append", "rw-register", "multi-register", "set", "mixed-objects")
-"""The data types that the checker recognises from the steps (reads, appends, ...) of transactions."""
+"""The data types that the checker recognises from the micro-operations of transactions."""
 _SHOWN_BY_VALUES: Final = {"cas-register": "register", "set": "counter", "lock": "mutex"}
 """For the type that the function names suggest, another one that the checker recognises without a hint.
 
@@ -53,15 +52,13 @@ For example, `add` and `read` suggest a set, but reads that return numbers show 
 
 
 def list_lost_hints(before: History, after: History) -> Iterator[str]:
-    """Describe the hints that differ between a history and its converted copy, possibly with repeats."""
     for name, description in _DESCRIPTIONS.items():
         hint = _get_hint(before, name)
         # a copy may gain a warning about the unit of its times, which is no loss
         is_gained = name == "looks_like" and hint is None
         if hint != _get_hint(after, name) and not is_gained:
             yield description
-    # The declared data type is no loss if the checker would detect it anyway. `canonical` resolves the
-    # aliases of a type's name, and `SPECIFICATIONS` has the built-in types.
+    # The declared data type is no loss if the checker would detect it anyway.
     declared, kept = (canonical(str(history.metadata.datatype or "")) for history in (before, after))
     if declared in SPECIFICATIONS and declared != kept and not _is_evident(before, declared):
         yield "the data type and its options"
@@ -79,8 +76,7 @@ def _get_hint(history: History, name: str) -> Any:
 
 
 def _is_evident(history: History, datatype: str) -> bool:
-    """Return whether the operations show this data type, without a declaration."""
-    if history.micro is not None:  # it has transactions, and `micro` holds their steps
+    if history.micro is not None:
         return datatype in _SHOWN_BY_STEPS
     functions = set(history.functions)
     fitting = (name for name in DETECTION_ORDER if functions <= set(SPECIFICATIONS[name].functions))

@@ -4,22 +4,11 @@
     get(k)    -> fail, with the error "key not found"
 
 A failed read is not checked, so this history would pass. But many clients report a missing key as an error,
-and then this read is the only evidence of a lost write. So the history gets a *doubt*, which turns "holds"
-into "undecided", and an alternative reading in which such reads succeeded and returned nil. The doubt is
-cleared if that reading passes too.
+and then this read is the only evidence of a lost write. So the history gets a doubt, and an alternative
+reading in which such reads succeeded and returned nil. The doubt is cleared if that reading passes too.
 
-`with_not_found_reading` does this for the errors in a file, and `with_raised_reading` for the exceptions of
-calls that `Recorder.watch` recorded. The functions after those preserve that reading when a history is
-written or merged, or gains rows.
-
-A *read* is an operation, whereas a *reading* is an interpretation of the whole history.
-`history.alternatives` has the readings, each with the `change` that builds it and the `doubts` that it can
-clear. A doubt is an `Omission` in `history.account`, the report's list of what was not checked.
-
-A history has a *row* for each operation. `invoked` and `returned` are positions among the events, with
-`NEVER` for a call that did not return. `Recorder.watch` wraps a client object and records its calls. For each
-such *watched* call, `history.watched` has a `WatchedCall` with the name of its exception, and for other rows
-None.
+The same applies to the exceptions of watched calls. The reading must be preserved when a history is written
+or merged, or gains rows.
 """
 
 from __future__ import annotations
@@ -56,7 +45,6 @@ _FIRST_WORD: Final = re.compile(r'[\[\s]*(?:"([^"]*)|:*([^\s,\]]*))')
 _DECLARABLE: Final = re.compile(r"[\w./-]{1,60}")
 """A word that can be written in the option `outcomes` without quotes."""
 _MAX_DECLARED: Final = 3
-"""The most words that a suggested `outcomes` lists."""
 _RAISED_REMEDY: Final = "pass the exceptions that mean this as `not_found=` to `watch`, or `()` if none does"
 
 
@@ -65,7 +53,6 @@ class _FoundNothing:
     """The reading in which some unsuccessful reads returned nil."""
 
     mark: Callable[[History], Mask]
-    """Returns a mask of those reads."""
 
     def __call__(self, history: History) -> History:
         """Make the reads ok; those without a recorded return end after all other operations."""
@@ -80,7 +67,6 @@ class _FoundNothing:
             times[pending] = _find_latest(history.invoke_time, times)
         if watched is not None:
             watched = watched.copy()
-            # In this reading the calls succeeded, so they lose their exceptions.
             watched[rows] = [call and replace(call, error="") for call in watched[rows]]
         return replace(history, outcome=outcome, returned=returned, return_time=times, watched=watched)
 
@@ -203,7 +189,7 @@ def _mark_locations(locations: frozenset[tuple[str, int]], history: History) -> 
 
 
 def mark_not_found(history: History) -> Mask:
-    """Return the unsuccessful reads that may have found nothing."""
+    """Return a mask of the unsuccessful reads that may have found nothing."""
     marked = np.zeros(len(history), np.bool_)
     for alternative in history.alternatives:
         if isinstance(alternative.change, _FoundNothing):
@@ -212,7 +198,6 @@ def mark_not_found(history: History) -> Mask:
 
 
 def without_not_found(history: History) -> History:
-    """Return the history without the alternatives and doubts of the reads that may have found nothing."""
     doubts = _list_doubts(history)
     left_out = tuple(omission for omission in history.account.left_out if omission not in doubts)
     others = tuple(
@@ -250,5 +235,4 @@ def _list_doubts(history: History) -> list[Omission]:
 
 
 def _find_latest(invoked: npt.NDArray[np.int64], returned: npt.NDArray[np.int64]) -> int:
-    """Return the position or time of the last event."""
     return int(returned[returned != NEVER].max(initial=invoked.max()))

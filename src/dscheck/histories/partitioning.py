@@ -1,8 +1,8 @@
 """Split a history that does not fit in memory into partitions, for `--disk`.
 
 Linearizability can be checked key by key. So `PartitionedHistory` reads the input once, and appends each
-operation to one of many files, the *buckets*, by the hash of its key. Its `partitions` then loads a few
-buckets at a time, and splits a bucket that is too large again.
+operation to one of many files, the buckets, by the hash of its key. Its `partitions` then loads a few buckets
+at a time, and splits a bucket that is too large again.
 
 If the operations of one key are still too large, they are cut in time, before a write that overlaps no other
 operation:
@@ -13,14 +13,8 @@ In every linearization, the left part precedes `write(2)`, which then overwrites
 be checked separately. The engine encodes, distributes and cuts the operations
 (`history/reading/out_of_core/`).
 
-A *record* is an encoded operation, and its *weight* is the estimated memory that checking it takes. The
-caller goes through these steps:
-
-1. The constructor reads the input. It keeps only a `sample` and the `metadata` in memory.
-2. `partitions` yields the records of one partition after another.
-3. `with_watched_calls` adds what the records lack. A *watched call* is a call of a Python method that
-   `Recorder.watch` recorded, with further details of its arguments.
-4. `metadata.restore` turns the records into a `History`, which is then checked.
+A record is an encoded operation. To get the `History` of a partition, pass it through `with_watched_calls`,
+and its records to `metadata.restore`.
 """
 
 from __future__ import annotations
@@ -69,12 +63,9 @@ _HASH_RANGE: Final = (-(2**63), 2**63 - 1)
 
 @dataclass(frozen=True, slots=True)
 class PartitionMetadata:
-    """The data that all partitions share, collected while reading the whole input."""
-
     name: str
     format: str
     hints: Mapping[str, Any]
-    """What the input declares about itself, such as its data type."""
     conventions: Mapping[str, bool]
     """How the engine is to interpret the values.
 
@@ -86,7 +77,7 @@ class PartitionMetadata:
     tables: bytes
     """The engine's serialised function names and fault records."""
     final_lines: npt.NDArray[np.int64]
-    """The lines of the reads that are marked as final: those made at the end, to observe all data."""
+    """The lines of the final reads."""
     early_lines: npt.NDArray[np.int64]
     """The lines that are listed too early for their process.
 
@@ -101,16 +92,14 @@ class PartitionMetadata:
         """Decode a partition.
 
         Returns:
-            Its history, and the lines of the *back-to-back* operations: those that were invoked at the
+            Its history, and the lines of the back-to-back operations: those that were invoked at the
             very time at which the previous operation of their process returned.
         """
         columns = restore_records(self.tables, records, FUNCTION_TABLE, **self.conventions)
         history = build_history(columns, path=Path(self.name), format=self.format, hints=dict(self.hints))
         history = replace(history, final=mark_lines(history.line, self.final_lines))
-        # The notes are the log's entries about faults, whose starts and ends are paired below.
         notes = extract_notes(columns, history.values)
-        # The rows are turned into lines first, because `expand_drains` adds rows: it replaces each of
-        # Jepsen's `drain` operations by single dequeues.
+        # The rows are turned into lines first, because `expand_drains` adds rows.
         back_to_back = history.line[np.frombuffer(columns["back_to_back"], np.bool_)]
         back_to_back = np.concatenate([back_to_back, self.early_lines])
         if self.conventions["jepsen"]:
@@ -120,7 +109,7 @@ class PartitionMetadata:
         history = with_alternatives(history, *restore_alternatives(self.alternatives, history))
         # If a process has several calls of no duration at one time, only the order of their lines orders
         # them. That order may be wrong, so a violation must not depend on it.
-        if len(self.early_lines):  # some lines are not in time order, though perhaps not in this partition
+        if len(self.early_lines):
             history = doubt_order_of_instants(history, may_be_reordered=True)
         return history, back_to_back
 
@@ -137,7 +126,7 @@ class Partition(NamedTuple):
     is_continued: bool = False
     """Whether the next partition has the same key."""
     watched: Mapping[int, WatchedCall] = {}
-    """The details of watched calls, by row."""
+    """The details of watched calls, by history row."""
 
 
 class Bucket(NamedTuple):
@@ -145,7 +134,6 @@ class Bucket(NamedTuple):
 
     path: Path
     size: int
-    """Its bytes on disk."""
     weight: int
     """The estimated bytes of memory that checking its operations takes."""
     hash_range: tuple[int, int]
@@ -153,7 +141,6 @@ class Bucket(NamedTuple):
     time_range: tuple[int, int]
     """The first and the last invocation."""
     is_mixed: bool
-    """Whether it has several keys."""
     line: int
     """The input line of its first operation, for messages."""
 
@@ -171,7 +158,6 @@ class PartitionedHistory:
     """A history stored as buckets in a dedicated folder. Raises the same errors as `read`, and OSError."""
 
     operations: int
-    """The number of all operations."""
     has_ties: bool
     """Whether some process completed an operation on one key and invoked one on another at the same time.
 
@@ -186,8 +172,6 @@ class PartitionedHistory:
             raise WrongOption("a mapping cannot be applied out of core", fix=fix)
         self._file_prefixes = (str(folder / f"bucket-{number}") for number in count())
         with (
-            # The first two managers apply the options for reading. `open_streaming` gives the chunks of the
-            # input, and `read_with`, which runs the reader of the format with `_parse` as its parser.
             size_limits(options.pop("max_line", None), options.pop("max_size", None)),
             use_vocabulary(
                 *(options.pop(name, None) for name in ("functions", "outcomes", "decimal", "ignore"))
@@ -213,7 +197,6 @@ class PartitionedHistory:
         """An input line of each key that `partitions` dropped as too large, wholly or from some point on."""
 
     def with_watched_calls(self, partition: Partition) -> Partition:
-        """Add the details of the partition's watched calls, which the buckets do not store."""
         if not self.watched.calls:
             return partition
         return partition._replace(
@@ -225,9 +208,7 @@ class PartitionedHistory:
     ) -> Columns:
         """Distribute all operations into buckets, and return only a sample to the format's reader.
 
-        This takes the place of `engine_columns.parse_file`, and has its signature. `shape` selects the
-        engine's reader, and `scanner` collects the watched calls. `reader.drain` returns the records that
-        are complete so far, and `columns["drained"]` has the last ones, with facts about the whole input.
+        This takes the place of `engine_columns.parse_file`, and has its signature.
         """
         self.watched = scanner or CallScanner()
         reader, jepsen = create_reader(shape, **format_options), format_options.get("jepsen", False)
@@ -289,11 +270,10 @@ class PartitionedHistory:
     ) -> Iterator[Partition]:
         """Yield the partitions of one key in time order.
 
-        The key's operations are loaded in batches, by their invocation times. `cut_records` cuts what is
-        loaded, and returns the part before the cut, the rest, and the weight of the rest. The first part is
-        empty if there is no write at which to cut. The rest then grows, until it would exceed `max_weight`.
+        They are loaded in batches, by their invocation times. If there is no write at which to cut, the rest
+        since the last cut grows, until it would exceed `max_weight`.
         """
-        rest, weight, continues = b"", 0, False  # `rest` is the operations after the last cut
+        rest, weight, continues = b"", 0, False
         for batch in _batch_buckets(self._split([key_bucket], target_weight, by_time=True), target_weight):
             if weight + sum(bucket.weight for bucket in batch) > max_weight:
                 self.too_large.append(key_bucket.line)
@@ -319,7 +299,6 @@ class PartitionedHistory:
     def _redistribute(
         self, buckets: Iterable[Bucket], parts: int, bounds: tuple[int, int], *, by_time: bool = False
     ) -> list[Bucket]:
-        """Move the operations into `parts` new buckets, which divide the hashes or times in `bounds`."""
         writer = Partitioner(
             next(self._file_prefixes), parts, bounds, paired=self._conventions["paired"], by_time=by_time
         )

@@ -1,10 +1,7 @@
 """Detect a result that means "nothing was found", as in `get(k) -> "empty"` or `get(k) -> -1`.
 
-No call wrote such a *placeholder*, so its read looks like a violation. The history therefore gets an
-*alternative reading*, in which those reads returned nil. A violation is undecided unless it remains there.
-
-Values are integer *codes*, which `history.values` translates. `history.micro` has the steps of transactions,
-or is None, and `micro.owners()` gives the transaction of each step.
+No call wrote such a placeholder, so its read looks like a violation. The history therefore gets an
+alternative reading, in which those reads returned nil.
 """
 
 from __future__ import annotations
@@ -31,7 +28,6 @@ _USUAL_PLACEHOLDERS: Final = (0, -1)
 
 
 def with_placeholders(history: History) -> History:
-    """Add the reading in which a result such as `empty` or -1 means that nothing was found."""
     reads = _select_reads(history)
     results = reads.results
     codes = sorted(
@@ -57,10 +53,9 @@ def with_placeholders(history: History) -> History:
 
 
 class _Reads(NamedTuple):
-    """The reads that may have returned a placeholder, among all operations or all steps of transactions."""
+    """The reads that may have returned a placeholder, among all operations or all micro-operations."""
 
     by_function: list[Mask]
-    """A mask for each reading function, since each may have its own placeholder."""
     results: Codes
     keys: Codes
     written: Codes
@@ -106,12 +101,11 @@ def _find_placeholder(history: History, results: Codes, written: Codes) -> int:
 
 
 def _is_declared_absent(result: Any) -> bool:
-    """Return whether the user has given `--outcomes RESULT=absent`."""
     return current_vocabulary().lookup_outcome(str(result).lower()) == "absent"
 
 
 def _find_nothing(rows: Mask, history: History) -> History:
-    """The reading in which these operations, or these steps of transactions, return nil."""
+    """The reading in which these operations, or these micro-operations, return nil."""
     if (micro := history.micro) is None:
         return replace(history, result=np.where(rows, NIL, history.result))
     return replace(history, micro=replace(micro, value=np.where(rows, NIL, micro.value)))

@@ -68,7 +68,6 @@ def to_history(source: History | Source | Iterable[Any], **options: Any) -> Hist
 
 
 def _read_records(records: list[Any], mapping: MappingSource, options: Mapping[str, Any]) -> History:
-    """Apply the user's mapping to records that are already Python objects."""
     from dscheck.histories.mappings.reading import read_mapped  # slow to import
 
     sources = {Path(_NAME): deepcopy(records)}  # a mapping may change them, as with `fields_of`
@@ -80,11 +79,7 @@ def _read_records(records: list[Any], mapping: MappingSource, options: Mapping[s
 def _with_options(
     build: Callable[[], History], options: Mapping[str, Any], allowed: Collection[str] = ("functions",)
 ) -> History:
-    """Call `build` with the options in effect. Raises TypeError for one that is not `allowed`.
-
-    The *vocabulary* holds the options for the readers. Its `finish` renames the functions if no reader has
-    done so, and notes the options for the report.
-    """
+    """Call `build` with the options in effect. Raises TypeError for one that is not `allowed`."""
     if others := sorted(options.keys() - allowed):
         raise TypeError(f"unexpected keyword argument {others[0]!r} for a history that is not a file")
     with use_vocabulary(**options) as vocabulary:
@@ -111,7 +106,6 @@ def _build_from_operations(operations: list[Any]) -> History:
 
 
 def _iter_fields(operation: Any, number: int) -> Iterator[tuple[str, Any]]:
-    """Return the name and value of each field of an operation that is not None."""
     if isinstance(operation, Mapping):
         items = operation.items()
     elif is_dataclass(operation) and not isinstance(operation, type):

@@ -14,17 +14,8 @@ r"""Read a history from files. `read` is the entry point, and the first stage of
    removed log prefixes.
 4. The history is validated. All that was guessed or skipped on the way is listed in its `account`.
 
-With a *mapping*, which is a user's function from log records to operations, that function takes the place of
-the format. `open_streaming` is the variant for `--disk`, which passes over the file only once.
-
-Terms:
-
-* A *table* is a format with rows and named columns, such as CSV. The *role* of a column is its meaning, such
-  as process or function. The option `columns` assigns roles to headers, and `parse_mapping` parses that
-  option, which has nothing to do with the mapping above.
-* The *head* of a file is its first 64 KiB, which `read_head` returns.
-* In the `fix` of an error, `{order=time}` stands for an option. It is printed as `--order time` on the
-  command line, and as a keyword argument in Python.
+A mapping takes the place of the format. `parse_mapping` is unrelated to it: it parses the option `columns`.
+`open_streaming` is the variant for `--disk`, which passes over the file only once.
 """
 
 from __future__ import annotations
@@ -71,7 +62,6 @@ Source = str | os.PathLike[str]
 """The path of a file or folder, or "-" for standard input."""
 
 _SAMPLE_LINES: Final = 20
-"""The number of lines that must look like Python dicts."""
 _PYTHON_DICT: Final = re.compile(rb"\A[^{]*+\{'\w++': ")
 """Matches a line such as `{'op': 'get'}`, which is what `print` makes of a dict."""
 
@@ -118,12 +108,9 @@ _JSON_EVENT_FORMATS: Final = ("jsonl", "jepsen-json")
 
 
 class Format(NamedTuple):
-    """The description of a history format."""
-
     name: str
     summary: str
     writes: bool
-    """Whether dscheck can also write it."""
     several: bool
     """Whether a history may be spread over several files."""
 
@@ -186,8 +173,6 @@ def read(
         HistoryError: the input is unreadable, has an unknown format, exceeds a limit, or is not a well-formed
             history; or an option is invalid.
     """
-    # The `vocabulary` makes four of the options available to the readers. Its `finish` renames the functions
-    # if the reader has not, and lists those options in the account.
     stage = Stage(parse_mapping(options.get("columns")), encoding, ignore_lines)
     with (
         size_limits(max_line, max_size),
@@ -201,9 +186,6 @@ def read(
             files = {path: path for path in list_files(sources)}
             read_options = build_read_options(encoding, ignore_lines, format=format, **options)
             history = read_mapped(mapping, files, read_options)
-            # An *instant* is a call that begins and ends at the same time stamp. If a process has two at one
-            # time, and the rows may have been sorted, their order is unknown. `doubt_order_of_instants` notes
-            # that, so that no violation rests on this order.
             return vocabulary.finish(doubt_order_of_instants(history, may_be_reordered=True))
         with stage.activate():
             paths, others = _select_files(sources)
@@ -211,7 +193,6 @@ def read(
                 history = stage.read(paths, partial(_read_files, paths, format, options))
             history = doubt_order_of_instants(history, may_be_reordered=history.format in _TABLES)
             left_out = list(report_skipped_files(others, paths[0], _score_file))
-        # For a run of Maelstrom, `with_workload` adds the data type that its workload implies.
         return vocabulary.finish(with_account(with_workload(history, paths[0]), left_out=left_out))
 
 
@@ -300,14 +281,12 @@ def _select_files(sources: Sequence[Path]) -> tuple[Sequence[Path], Sequence[Pat
         return files, []
     from dscheck.histories.formats.etcd.reading import select_report_files  # slow to import
 
-    # etcd's robustness tests write a *report*: a folder with files for each client.
     if report := select_report_files(files):
         return report, [path for path in files if path not in report]
     return split_history_files(files, _score_file)
 
 
 def _read_files(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:
-    """Select the format by the first file that is not empty, run its reader, and validate the result."""
     is_split = len(paths) > 1
     first = next(filter(read_head, paths), paths[0]) if is_split else paths[0]
     module = _select_format(first, format, options, is_split=is_split)
@@ -339,7 +318,6 @@ def _suggest_mapping(error: HistoryError, module: ModuleType, *, is_detected: bo
 
 
 def _read_tables(paths: Sequence[Path], format: str | None, options: dict[str, Any]) -> History:
-    """Read one table from several files, each in its own format."""
     from dscheck.histories.formats.columns.reading import read_rows  # slow to import
 
     modules = [_select_format(path, format, options, is_split=True) for path in paths]
@@ -392,7 +370,6 @@ def _select_format(
 
 
 def _lacks_processes(path: Path) -> bool:
-    """Return whether the head of a file has neither a process field nor the header of the native format."""
     head = read_head(path)
     return b'"process"' not in head and b'"dscheck"' not in head
 
@@ -414,7 +391,6 @@ def _run_reader(module: ModuleType, paths: Sequence[Path], options: dict[str, An
 
 
 def _score_file(path: Path) -> int:
-    """Return the highest score that any format gives a file."""
     return max(_score_formats(path).values())
 
 
@@ -442,7 +418,6 @@ def _detect_format(path: Path, *, is_table: bool) -> ModuleType:
 
 
 def _explain_unknown_format(path: Path, candidates: Sequence[ModuleType]) -> HistoryError:
-    """Return the most specific error for a file that none of these formats recognises."""
     head = read_head(path)
     # With no more NUL bytes than lines, the file is more likely damaged text than binary.
     if 0 < head.count(b"\0") <= head.count(b"\n"):
@@ -451,7 +426,6 @@ def _explain_unknown_format(path: Path, candidates: Sequence[ModuleType]) -> His
         return HistoryError(problem, file=path, line=line, fix="if the file is text, remove its NUL bytes")
     lines = head.decode(errors="replace").splitlines()
     records = list(filter(None, map(parse_logfmt, lines)))
-    # Most lines are in logfmt, such as `op=get key=x`.
     if 2 * len(records) > len(lines):
         listed = ", ".join({name: None for record in records for name in record})
         fix = f"{advise_draft()}, or name them with {{columns=process=...,function=...}}"

@@ -5,10 +5,6 @@
 
 A server that recognises the id applies the call at most once. So these two rows are one `add(5)`, which began
 with the first attempt at time 1, and ended with the successful one at time 7.
-
-The operations are given as columns, with one row for each attempt. An outcome is OK, FAIL (certainly no
-effect) or INFO (indeterminate, as after a timeout). An indeterminate attempt has the end NEVER, the largest
-integer.
 """
 
 from __future__ import annotations
@@ -25,7 +21,7 @@ Numbers = npt.NDArray[np.int64]
 
 
 class Attempts(NamedTuple):
-    """For each operation, the rows of two attempts of the call that it belongs to."""
+    """For each operation, the history rows of two attempts of the call that it belongs to."""
 
     first: Numbers
     """The attempt that began first."""
@@ -63,7 +59,6 @@ def merge_attempts(ids: Numbers, history: History) -> History:
     """
     first, decisive = group_attempts(ids, history.outcome, history.invoked, history.returned)
     is_first = first == np.arange(len(history))
-    # `invoked` and `returned` are positions in the order of events. `return_time` has clock times, if any.
     times = history.return_time
     return replace(
         history,

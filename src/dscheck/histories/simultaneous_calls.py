@@ -14,11 +14,6 @@ lines decides, provided that the lines of that process are in time order. The ro
 sorted by time, which may have swapped the two. So `doubt_order_of_instants` adds an alternative reading, in
 which the read belongs to a process of its own, `ann#2`. A violation is reported only if that reading has one
 too.
-
-An *alternative reading* (`Alternative`) is another interpretation of the same input. It has a `cause` and a
-`remedy` for the report, and either a `change` that turns the history into that reading, or only `keys`, on
-which anything may then have happened. The rows of a `History` are in invocation order, and `history.line`
-has the line of the input that each came from. A call without a return ends at NEVER.
 """
 
 from __future__ import annotations
@@ -79,7 +74,7 @@ def doubt_order_of_instants(history: History, *, may_be_reordered: bool) -> Hist
     if may_be_reordered and history.ordered_in_time:
         if not is_moved.any():
             remedy = f"if the lines list them in order, use {format_option('allow_vacuous', 'True')}"
-    else:  # trust the lines, except those of a process that has some out of time order
+    else:
         before, after = before[is_moved], after[is_moved]
     # Without pairs in doubt, `_doubt_affected_keys` adds nothing. Where results depend on the caller, a call
     # cannot move to a new process: ann#2 could not release ann's lock. The keys are put in doubt instead.
@@ -112,8 +107,7 @@ def _depends_on_processes(history: History) -> bool:
 def _allow_any_order(alternative: Alternative, history: History) -> History:
     """Add the reading of `_separate_instants`.
 
-    `history.versioned`, if present, is the same log read as a store with versions, and gets the reading too.
-    It has other integer codes for the keys, so there the reading applies to all keys (`keys=None`).
+    In `history.versioned` it applies to all keys, because that history has other codes for them.
     """
     add = partial(_allow_any_order, replace(alternative, keys=None))
     return with_alternatives(change_versioned(history, add), replace(alternative, change=_separate_instants))
@@ -133,8 +127,7 @@ def _separate_instants(history: History) -> History:
     first_pairs = np.maximum.accumulate(np.where(continues, 0, indices))
     sessions = 2 + indices - first_pairs
     pairs, numbers = np.unique(np.stack([history.process[after], sessions]), axis=1, return_inverse=True)
-    # Name each distinct (process, session), and avoid the names that the log has. A process is stored as the
-    # integer code of its name.
+    # Name each distinct (process, session), and avoid the names that the log has.
     taken, codes = set(np.unique(history.process).tolist()), []
     for code, session in pairs.T.tolist():
         name = f"{history.values.value(code)}#{session}"
@@ -161,7 +154,6 @@ def doubt_moved_instants(history: History) -> History:
 
 
 def _mark_lasting(starts: Numbers, ends: Numbers) -> npt.NDArray[np.bool_]:
-    """Return a mask of the calls that are not instants."""
     lasts: npt.NDArray[np.bool_] = (starts < ends) & (ends != NEVER)
     return lasts
 
@@ -178,7 +170,6 @@ def pair_neighbours(process: Numbers, rows: Rows) -> tuple[Rows, Rows]:
 
 
 def _has_overlap(process: Numbers, starts: Numbers, ends: Numbers, order: Rows) -> bool:
-    """Return whether, in this order, some call begins before the previous one of its process has ended."""
     before, after = pair_neighbours(process, order)
     return bool(((ends[before] > starts[after]) & (ends[before] != NEVER)).any())
 
@@ -194,7 +185,6 @@ def _find_moved(history: History) -> tuple[Rows, Rows]:
 
 
 def _doubt_affected_keys(history: History, before: Rows, after: Rows, remedy: str) -> History:
-    """Add the reading that anything may have happened on the keys of these pairs of calls."""
     if not len(before):
         return history
     return with_alternative_on_keys(history, _make_alternative(history, before, after, remedy))
@@ -202,7 +192,6 @@ def _doubt_affected_keys(history: History, before: Rows, after: Rows, remedy: st
 
 def _make_alternative(history: History, before: Rows, after: Rows, remedy: str) -> Alternative:
     simultaneous = select_rows(history, np.concatenate([before, after]))
-    # The keys of transactions are in their steps, `micro`.
     keys = frozenset((simultaneous.key if simultaneous.micro is None else simultaneous.micro.key).tolist())
     process = history.values.value(int(simultaneous.process[0]))
     cause = f"the unknown order of the calls that process {process} made at the same time"

@@ -1,21 +1,12 @@
 """Convert the alternative readings of a history to plain data, and back.
 
-An `Alternative` is another interpretation of ambiguous input. It holds a Python function that changes the
-history, and refers to rows and value codes. None of these survives when a history is saved, merged or
-partitioned. So the function is run, and its effect is stored by line number. If the reads on lines 4 and 9
-returned "empty", which may mean nil, that reading becomes:
+An `Alternative` holds a Python function, and refers to history rows and value codes. None of these survives
+when a history is saved, merged or partitioned. So the function is run, and its effect is stored by line
+number. If the reads on lines 4 and 9 returned "empty", which may mean nil, that reading becomes:
 
     Change(field="result", value=None, lines=(4, 9))
 
-"Alternative" and "reading" mean the same. There are two kinds:
-
-* One without `doubts` may explain a violation, which stands only if this reading has one too. It becomes a
-  `StoredAlternative`.
-* One with `doubts` may reveal a violation. A *doubt* is an entry of the history's account (the list of what
-  was left out). It blocks "holds" until all readings that list it pass. These become one `StoredDoubts`.
-
-A history has a row for each operation, and its columns hold integer *codes* of values. `history.micro` has
-the *steps* of all transactions, in columns of their own: those of row i are at `offsets[i]:offsets[i + 1]`.
+Each alternative without doubts becomes a `StoredAlternative`. Those with doubts become one `StoredDoubts`.
 """
 
 from __future__ import annotations
@@ -35,15 +26,14 @@ from dscheck.histories.history import FAIL, INFO, NEVER, OK, OUTCOMES, Alternati
 Lines = npt.NDArray[np.int64]
 VALUE_FIELDS: Final = ("process", "key", "argument", "result")
 _MAX_CHANGED: Final = 100_000
-"""A reading that changes more operations or steps is too long to be stored in a file's header."""
+"""A reading with more changes than this is too long to be stored in a file's header."""
 
 
 class Change(NamedTuple):
     """Under some reading, the operations on these lines have another value in one field."""
 
     field: str | int
-    """One of `VALUE_FIELDS`, or "outcome". A number is the index of a transaction's step whose key changes.
-    """
+    """One of `VALUE_FIELDS`, or "outcome". A number is the index of a micro-operation whose key changes."""
     value: Any
     lines: tuple[int, ...]
 
@@ -52,11 +42,9 @@ class StoredAlternative(NamedTuple):
     """An `Alternative` without doubts, with decoded keys."""
 
     cause: str
-    """What is ambiguous, such as "the unused column delta"."""
     remedy: str
-    """The option that settles the question."""
     keys: tuple[Any, ...] | None
-    """The keys that are affected; None for all keys."""
+    """None for all keys."""
     changes: tuple[Change, ...] | None = None
     """None if the reading is only that anything may have happened on `keys`."""
 
@@ -192,9 +180,9 @@ def _list_changes(history: History, alternative: Alternative, lines: Lines) -> t
 def _is_comparable(history: History, other: History) -> bool:
     """Return whether `Change`s can express the difference.
 
-    A `Change` cannot alter a function, a return time, or the number or values of a transaction's steps, so
-    these must agree. It can make a call failed or indeterminate, but not ok: an indeterminate call has no
-    place in the order of completions, and a `Change` does not store one.
+    A `Change` cannot alter a function, a return time, or the number or values of micro-operations, so these
+    must agree. It can make a call failed or indeterminate, but not ok, because it stores no position for the
+    completion.
     """
     if not np.array_equal(history.function, other.function):
         return False
@@ -219,7 +207,7 @@ def _iter_differences(history: History, other: History) -> Iterator[tuple[str | 
             yield field, int(codes[row]), row
     if history.micro is not None and other.micro is not None:
         offsets, steps = history.micro.offsets, np.flatnonzero(other.micro.key != history.micro.key)
-        rows = np.searchsorted(offsets, steps, "right") - 1  # the transaction that each step belongs to
+        rows = np.searchsorted(offsets, steps, "right") - 1  # the transaction of each micro-operation
         for step, row in zip(steps.tolist(), rows.tolist(), strict=True):
             yield step - int(offsets[row]), int(other.micro.key[step]), row
 
@@ -238,6 +226,5 @@ def _apply_changes(changes: Sequence[Change], history: History) -> History:
         elif micro is not None:
             steps = micro.offsets[rows] + field
             micro.key[steps[steps < micro.offsets[rows + 1]]] = history.values.code(value)
-    # An indeterminate call (INFO) may take effect at any later time, so it counts as never returning.
     returned = np.where(columns["outcome"] == INFO, NEVER, history.returned)
     return replace(history, micro=micro, returned=returned, **columns)

@@ -8,9 +8,8 @@ harmless cause:
     cas(7, a), cas(8, b), ...              the expected values are versions
     get(k) -> "empty"                      nothing was found; see `placeholders`
 
-For the first three, the history gets an *alternative*, which makes a violation on the affected keys
-undecided, and gives the user a cause and a remedy. Values are integer *codes*, which `history.values`
-translates. `meanings` gives the declaration of each known function.
+For the first three, the history gets an alternative reading that makes a violation on the affected keys
+undecided.
 """
 
 from __future__ import annotations
@@ -45,7 +44,6 @@ _REMEDY: Final = "if reads and writes log a value in different forms, convert it
 
 
 def with_misread_values(history: History) -> History:
-    """Add an alternative reading if the history shows one of the patterns above."""
     history = with_placeholders(history)
     if (accesses := list_accesses(history)) is None:
         return history
@@ -97,7 +95,6 @@ def _with_other_form(history: History, accesses: Accesses) -> History:
 
 
 def _expects_unwritten_values(history: History, written: Codes) -> bool:
-    """Return whether the calls of `cas`, successful or not, expect several values, and no written one."""
     declared = meanings(history.functions)
     names = (name for name, function in declared.items() if function.argument is ArgumentKind.OLD_AND_NEW)
     pairs = map(history.values.value, history.argument[history.calls(*names)][:SAMPLE_ROWS].tolist())
@@ -114,7 +111,7 @@ def _count_late_reads(history: History) -> int:
     is_read = is_ok & history.calls(
         *(name for name, function in declared.items() if function.may_find_nothing)
     )
-    # Number the keys from 0, and find for each the earliest invocation of a write. NEVER is after all times.
+    # For each key, find the earliest invocation of a write.
     keys = np.unique(history.key, return_inverse=True)[1]
     first_writes = np.full(len(history), NEVER)
     np.minimum.at(first_writes, keys[is_write], history.invoked[is_write])
@@ -133,7 +130,6 @@ def _has_value(history: History, results: Codes) -> bool:
 
 
 def _are_written(results: list[Any], first_writes: Iterator[Any]) -> bool:
-    """Return whether each of the results is among the values of the first writes."""
     written = {repr(get_stored(value)) for value in first_writes}
     return all(repr(value) in written for value in results)
 

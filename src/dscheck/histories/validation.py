@@ -2,16 +2,6 @@
 
 The engine's readers enforce these rules event by event. `validate` is for the output of the other readers,
 and for histories built by programs. It uses whole-array operations, so that it costs less than reading.
-
-A history has one array for each column, and one *row* for each operation.
-
-* `invoked` and `returned` are *positions*: ranks in the order of all invocations and completions. The times
-  `invoke_time` and `return_time` are optional further columns.
-* An operation with the outcome INFO is *indeterminate*: it may take effect at any later time, or never. It
-  has no completion, so its `returned` is NEVER.
-* `history.micro` has the *micro-operations*, which are the reads and writes within transactions. Those of row
-  i are at `offsets[i]:offsets[i + 1]` in its columns `kind`, `key` and `value`.
-* A *code* is the integer that stands for a value. `_is_valid_code` lists the kinds of codes.
 """
 
 from __future__ import annotations
@@ -44,7 +34,6 @@ def validate(history: History) -> None:
 
 
 def _check_indices(history: History) -> _Problem | None:
-    """Check that function and outcome numbers are in range."""
     if (row := _find_first(history.function >= len(history.functions))) is not None:
         return row, f"function number {history.function[row]} has no name"
     if (row := _find_first(history.outcome >= len(OUTCOMES))) is not None:
@@ -53,7 +42,6 @@ def _check_indices(history: History) -> _Problem | None:
 
 
 def _check_positions(history: History) -> _Problem | None:
-    """Check that rows are in invocation order, positions are distinct, and completions follow invocations."""
     returned = history.returned
     if (row := _find_first(np.diff(history.invoked) <= 0)) is not None:
         return row + 1, "rows are not in invocation order: this one is not invoked after the previous one"
@@ -71,7 +59,6 @@ def _check_positions(history: History) -> _Problem | None:
 
 
 def _check_times(history: History) -> _Problem | None:
-    """Check that no completion is earlier than its invocation."""
     if history.invoke_time is None or history.return_time is None:
         return None
     if (row := _find_first(history.return_time < history.invoke_time)) is not None:
@@ -88,7 +75,7 @@ def _check_processes(history: History) -> _Problem | None:
     operation from time 1 to 2 and one from time 2 to 3 overlap by their positions.
     """
     order = np.argsort(history.process, kind="stable")
-    before, after = order[:-1], order[1:]  # each row, and the next one of its process if there is one
+    before, after = order[:-1], order[1:]
     is_same_process = history.process[before] == history.process[after]
     is_determinate = history.outcome[before] != INFO
     overlap = is_same_process & is_determinate & (history.returned[before] > history.invoked[after])
@@ -115,11 +102,9 @@ def _check_processes(history: History) -> _Problem | None:
 
 
 def _check_micro(history: History) -> _Problem | None:
-    """Check that every micro-operation belongs to a transaction and has a valid kind."""
     micro = history.micro
     if micro is None:
         return None
-    # The three columns must have one length, and the last offset must be that length.
     sizes = {len(micro.kind), len(micro.key), len(micro.value)}
     ends = micro.offsets[-1:].tolist()
     if len(micro.offsets) != len(history) + 1 or micro.offsets[0] != 0 or sizes != set(ends):
@@ -133,7 +118,7 @@ def _check_micro(history: History) -> _Problem | None:
 
 
 def _check_values(history: History) -> None:
-    """Check that every code has a value, and that no compound contains itself."""
+    """Check that every value code has a value, and that no compound contains itself."""
     columns = {name: getattr(history, name) for name in ("process", "key", "argument", "result")}
     for name, column in columns.items():
         if (row := _find_first(~_is_valid_code(column, history.values))) is not None:
@@ -143,21 +128,13 @@ def _check_values(history: History) -> None:
     nested = [items] if history.micro is None else [items, history.micro.key, history.micro.value]
     if not all(_is_valid_code(column, history.values).all() for column in nested):
         raise HistoryError("a value contains an unknown value code", file=history.name)
-    # `items` has the item codes of all compounds in sequence, and `owner` the number of the compound that
-    # each belongs to. A compound may contain only compounds with smaller numbers, which rules out cycles.
+    # A compound may contain only compounds with smaller numbers, which rules out cycles.
     owner = np.repeat(np.arange(len(history.values.kinds)), np.diff(history.values.offsets))
     if ((items >= COMPOUND) & (items < ATOM) & (items - COMPOUND >= owner)).any():
         raise HistoryError("a value contains itself", file=history.name)
 
 
 def _is_valid_code(codes: Numbers, values: Values) -> npt.NDArray[np.bool_]:
-    """Return which codes stand for a value. The ranges of codes are, in ascending order:
-
-    NIL               None
-    a small integer   that integer
-    COMPOUND + i      the *compound* (list, set or map) number i; `values.kinds` has one entry for each
-    ATOM + i          `values.atoms[i]`: any other value, such as a string
-    """
     atoms, compounds = len(values.atoms), len(values.kinds)
     small = 2**60  # integers below this are their own codes
     is_valid: npt.NDArray[np.bool_] = (codes > -small) & (codes < small)
@@ -168,6 +145,5 @@ def _is_valid_code(codes: Numbers, values: Values) -> npt.NDArray[np.bool_]:
 
 
 def _find_first(mask: npt.NDArray[np.bool_]) -> int | None:
-    """Return the index of the first true entry, or None."""
     index = int(mask.argmax()) if len(mask) else 0
     return index if len(mask) and mask[index] else None

@@ -102,14 +102,11 @@ class LazyAtoms(Sequence[Any]):
 
 
 Codes = npt.NDArray[np.int64]
-"""An array of codes."""
 
 NIL: Final = -(2**63)
 """The code of None: no value."""
 COMPOUND: Final = 2**61
-"""The first code of a list, set or map."""
 ATOM: Final = 2**62
-"""The first code of any other value that is not a small integer."""
 _SMALL_INT_LIMIT: Final = 2**60
 
 LIST: Final = 0
@@ -129,8 +126,6 @@ class FrozenMap(dict[Any, Any]):
 
 @dataclass(slots=True)
 class Values:
-    """The table that maps the values of one history to codes and back."""
-
     atoms: LazyAtoms = field(default_factory=LazyAtoms)
     """Scalars: strings, booleans, bytes, and numbers other than small integers."""
     kinds: array[int] = field(default_factory=lambda: array("B"))
@@ -213,7 +208,6 @@ class Values:
         return self._get_atom_codes().get(_make_atom_key(atom))
 
     def item_codes(self, code: int) -> array[int]:
-        """Return the codes of a compound's items."""
         row = code - COMPOUND
         return self.items[self.offsets[row] : self.offsets[row + 1]]
 

@@ -8,11 +8,8 @@ The options must be known during parsing, because the name of a function decides
 `read` puts them into a context variable, where every reader finds them, and calls `Vocabulary.finish` on the
 result.
 
-A *reader* parses one format. If it uses an option, it adds the option's name to `applied`. `finish` handles
-the options that are not there: it renames the functions itself, and rejects `outcomes` and `decimal`. It also
-enters the meanings in the history's *account*, the list of how the input was read, where each is a `Guess`.
-
-In the text of an error, `{outcomes=}` stands for an option. It is shown as a flag or as a Python keyword.
+A reader that uses an option adds its name to `applied`. Of the options that are not there, `finish` applies
+`functions` itself, and rejects `outcomes` and `decimal`.
 """
 
 from __future__ import annotations
@@ -33,7 +30,7 @@ from dscheck.histories.formats.function_table import FUNCTION_TABLE, FunctionTab
 from dscheck.histories.history import History, change_versioned
 
 Pairs = str | Mapping[Any, str] | None
-"""A mapping, or its text form `old=new,old=new`."""
+"""A dict, or its text form `old=new,old=new`."""
 Names = str | Iterable[str] | None
 """Some names, or their text form `one,two`."""
 
@@ -49,7 +46,6 @@ class Vocabulary:
     """The options `functions`, `outcomes`, `decimal` and `ignore`. Recorded words are in lower case."""
 
     functions: Mapping[str, str] = field(default_factory=dict)
-    """The new name of each recorded function."""
     outcomes: Mapping[str, str] = field(default_factory=dict)
     """The meaning of each recorded status or error."""
     decimal: str | None = None
@@ -57,9 +53,8 @@ class Vocabulary:
     ignored: frozenset[str] = frozenset()
     """The columns or fields that the user has declared harmless. A name covers the fields nested in it."""
     applied: set[str] = field(default_factory=set)
-    """The options that the reader has applied while parsing."""
     guesses: list[Guess] = field(default_factory=list)
-    """The meanings that were applied, for the account, where the report lists how the input was read."""
+    """The meanings that were applied, for the account."""
 
     def lookup_outcome(self, word: str) -> str:
         """Return the meaning that `outcomes` gives a word, or "". A `*` there stands for any text."""
@@ -101,12 +96,10 @@ class Vocabulary:
         return with_account(history, guesses=renamed + self.guesses) if renamed or self.guesses else history
 
     def _rename(self, history: History) -> History:
-        # `history.function` has each row's index into `history.functions`. Two functions may get the same
-        # name, so the indices are renumbered.
+        # Two functions may get the same name, so the indices are renumbered.
         names = [self.functions.get(name.lower(), name) for name in history.functions]
         functions = tuple(dict.fromkeys(names))
         numbers = np.array([functions.index(name) for name in names], history.function.dtype)
-        # A table may have a second reading, as the log of a `versioned-kv`. That one is renamed too.
         history = change_versioned(history, self._rename)
         return replace(history, functions=functions, function=numbers[history.function])
 
@@ -130,7 +123,6 @@ specification declares what its functions do.
 
 @contextmanager
 def use_own_functions(is_own: bool | None) -> Iterator[None]:
-    """Set `has_own_functions` for the readers in this block."""
     token = has_own_functions.set(is_own)
     try:
         yield
@@ -166,7 +158,6 @@ def use_vocabulary(
 
 
 def parse_names(names: Names) -> frozenset[str]:
-    """Parse the option `ignore`. Raises WrongOption if it has anything but names."""
     if names is None:
         return frozenset()
     if isinstance(names, str):

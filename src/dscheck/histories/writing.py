@@ -4,9 +4,7 @@ Most formats cannot hold everything. Plume's has no times, for example, so a sta
 Instead of listing what each format lacks, `write` reads the new file back, and compares the two histories. A
 loss is an error such as "plume would lose the real-time order of the operations", unless the user allows it.
 
-What the reader was unsure about counts too, since the copy must get the same verdict: its *doubts*, which
-make "holds" undecided, and its *alternatives*, the other readings that may explain a violation. Each comes
-with a *remedy*, the advice to the user. The *native* format is "jsonl".
+Doubts and alternative readings are compared too, since the copy must get the same verdict.
 """
 
 from __future__ import annotations
@@ -112,16 +110,14 @@ def _open_output(path: Path, *, binary: bool) -> IO[Any]:
 
 
 def _get_promise(history: History) -> tuple[bool, str]:
-    """Return whether a recorded run's final reads cover every key, and the level that its system promised."""
     return history.metadata.has_whole_final_reads, history.metadata.promised_level
 
 
 def choose_reading(history: History, format: str) -> History:
     """Return the history to write: for a store's log, the one with versions if the format can hold it.
 
-    The log of a store such as etcd can be read in two ways. `history` has only its plain reads and writes.
-    `history.versioned()` reads it again as the data type `versioned-kv`, with versions and conditions. Only
-    the native format can declare that type. A history that declares an initial value stays as it is.
+    Only the native format can declare the type `versioned-kv`. A history that declares an initial value stays
+    as it is.
     """
     if history.versioned is not None and format == "jsonl" and history.metadata.initial is None:
         return history.versioned()
@@ -154,7 +150,6 @@ def _with_advice_to_convert_again(history: History) -> History:
 
 
 def _list_lost_caveats(history: History, reread: History) -> list[str]:
-    """Describe the doubts and the alternative readings that the copy lacks."""
     doubts = (doubt for doubt in history.account.doubts if doubt not in reread.account.doubts)
     return [
         *(f"the caveat that {doubt.reason}" for doubt in doubts),
@@ -165,9 +160,8 @@ def _list_lost_caveats(history: History, reread: History) -> list[str]:
 def _list_lost_alternatives(history: History, reread: History) -> list[str]:
     """Describe the readings that may explain a violation, and that the copy lacks or has only in part.
 
-    An alternative's `cause` names the ambiguity, and its `change` turns the history into the other reading.
-    If a file cannot store the change, the copy only knows which keys are affected, and that counts as a loss.
-    Alternatives with `doubts` can only reveal a violation. They are skipped, since doubts are compared.
+    If a file cannot store the `change`, the copy only knows which keys are affected, and that counts as a
+    loss. Alternatives with doubts are skipped, since the doubts are compared.
     """
 
     def identify(alternative: Alternative) -> tuple[str, bool]:
@@ -180,12 +174,11 @@ def _list_lost_alternatives(history: History, reread: History) -> list[str]:
 
 
 def _without_watched_details(history: History) -> tuple[History, list[str]]:
-    """Remove what only the native format can store of the calls that `Recorder.watch` recorded.
+    """Remove what only the native format can store of watched calls. Return the history and the losses.
 
-    `watch` wraps a Python object, and also records the options and exceptions of its calls. A read that
-    raised may have meant "not found", so the history gets that alternative. An option such as `ttl=5` is
-    dropped. If dropping it may hide a violation, the history gets a doubt. If the option may explain a
-    violation, as an expiry explains a missing key, that is a loss. Returns the history and the losses.
+    A read that raised may have meant "not found", so the history gets that alternative. An option such as
+    `ttl=5` is dropped. If dropping it may hide a violation, the history gets a doubt. If the option may
+    explain a violation, as an expiry explains a missing key, that is a loss.
     """
     reads = history.calls(*filter(is_named_like_a_read, history.functions))
     history = with_raised_reading(

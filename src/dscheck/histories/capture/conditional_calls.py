@@ -5,9 +5,7 @@
     did not    OK                    it returned nil
     unknown    INFO                  INFO if the key may have held 0; otherwise it returned nil
 
-The other calls on the key show whether it existed. FAIL means that a call had no effect, and INFO that it is
-indeterminate. A *row* is the index of a call, in the order of invocation. Keys and values are integer codes,
-and NIL is that of None.
+The other calls on the key show whether it existed.
 """
 
 from __future__ import annotations
@@ -155,6 +153,5 @@ def mark_calls(history: History, condition: Callable[[Function], bool]) -> npt.N
 
 
 def stores_or_adds(function: Function) -> bool:
-    """Whether a call always stores its argument, or adds it to the value."""
     added = (ArgumentKind.VALUE, ArgumentKind.TEXT, ArgumentKind.AMOUNT)
     return function.effect is functions.Effect.WRITE and function.argument in added

@@ -7,10 +7,8 @@ The calls alone do not show how many permits a semaphore has, or what a set cont
 >>> infer_header({7})
 {'initial': [7]}
 
-`Recorder.watch` wraps an object, and records the calls of its methods as a history. The *header* is that
-history's metadata: the `datatype` to check it as, the `initial` content, and `hints` for the checker. The
-hints here are a semaphore's `permits`, a priority queue's `order`, the kind of `container`, a sequence's
-initial `items`, and the value that a mapping gives a `missing` key.
+The hints in the header are a semaphore's `permits`, a priority queue's `order`, the kind of `container`, a
+sequence's initial `items`, and the value that a dict gives a `missing` key.
 """
 
 from __future__ import annotations
@@ -49,7 +47,7 @@ def infer_header(target: Any) -> dict[str, Any]:
         factory = int if cls is Counter else getattr(target, "default_factory", None)
         header["hints"] = {"container": "mapping"}
         if factory and any(factory is known for known in _PURE_FACTORIES):
-            header["hints"]["missing"] = factory()  # the value of a missing key
+            header["hints"]["missing"] = factory()
     elif cls is list or (cls is deque and target.maxlen is None):  # a bounded deque drops items
         header["hints"] = {"container": "sequence", "items": list(target)}
     if cls in _QUEUES and not target.empty():
@@ -60,5 +58,4 @@ def infer_header(target: Any) -> dict[str, Any]:
 
 
 def list_initial_entries(target: Any) -> list[tuple[Any, Any]]:
-    """Return the keys and values of a mapping. Empty for other objects, and for subclasses."""
     return list(target.items()) if type(target) in _MAPPINGS else []

@@ -6,13 +6,6 @@
 Recording must not slow the program down, or it would hide races. So a thread only appends a tuple to a queue,
 and a background thread formats and writes it. The header says "truncated" until the file is closed, so that
 the reader knows if the program was killed.
-
-The `Recorder` is the object through which a program records its calls. It uses a `LogFile` in this order:
-
-1. When it begins to watch an object, it calls `needs_initial_state` to find out whether it should record the
-   object's present content, and `complete_header` to add what it has inferred about the object.
-2. Before each invocation, it raises an error if `stop_reason` is set. It passes each event to `add`.
-3. `close` writes the remaining events, and corrects the header.
 """
 
 from __future__ import annotations
@@ -50,18 +43,15 @@ RawEvent = tuple[str, int, str, Any, Any, Any]
     ("ok", "fail" or "info", time, process, "result" or "txn", the result, None)
     ("begin", "end" or "note", time, "", name, detail, None)
 
-The first two are about an operation; "info" means that its outcome is unknown. The third is an event of the
-system, such as a fault. `process` is JSON text that is inserted as it is, so it can bring further fields
-with it, as in `"ann","node":1`.
+The first two are about an operation, and the third is an event of the system, such as a fault. `process` is
+JSON text that is inserted as it is, so it can bring further fields with it, as in `"ann","node":1`.
 """
 
 
 class LogFile:
-    """A log whose events enter a lock-free queue. A background thread writes them in that order."""
-
     def __init__(self, path: Path, header: dict[str, Any]) -> None:
-        # The header says that the lines are in the order of the events, and which clock the times are from.
-        # With FIELD, it allows operations to have a field of that name, with details of the Python call.
+        # With FIELD, the header allows operations to have a field of that name, with details of the Python
+        # call.
         fields = {"order": "line", "clock": _get_clock_id(), FIELD: 1, **header}
         header_line = _format_header(fields)
         self.path = path
@@ -92,7 +82,6 @@ class LogFile:
         return False
 
     def _is_blank(self) -> bool:
-        """Return whether the log is still recording, and no event has been queued or written."""
         return not self.stop_reason and not self.events and self.path.stat().st_size == self._header_size
 
     def complete_header(self, inferred: dict[str, Any]) -> None:
@@ -108,7 +97,6 @@ class LogFile:
             self._write_text(header_line)
 
     def flush(self) -> None:
-        """Write the queued events. Raises OSError if that fails."""
         with self._lock:
             if self._failure is not None:
                 raise self._failure
@@ -122,7 +110,6 @@ class LogFile:
                     raise
 
     def close(self) -> None:
-        """Write the remaining events and mark the file as complete. Raises OSError if that fails."""
         if self.is_forked or self._closed.is_set():
             return
         self.stop_reason = self.stop_reason or f"the recorder of {self.path} is closed"
@@ -136,7 +123,6 @@ class LogFile:
                 self._write_text(_HEADER_INCOMPLETE if self._failure else _HEADER_COMPLETE)
 
     def remove(self) -> None:
-        """Close the file and delete its folder."""
         self.close()
         if not self.is_forked:
             shutil.rmtree(self.path.parent, ignore_errors=True)

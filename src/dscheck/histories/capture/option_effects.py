@@ -43,10 +43,7 @@ UNKNOWN_EFFECTS: Final = frozenset({Effect.UNCHECKED, Effect.SPREADS, Effect.UNK
 
 
 def classify_options(call: WatchedCall) -> dict[str, Effect]:
-    """Return the effect of each option of a call, by its name.
-
-    `call.ignored` has the options that have their default value, or that the user declared harmless.
-    """
+    """Return the effect of each option of a call, by its name."""
     return {
         option.name: Effect.NONE if option.name in call.ignored else _classify(option)
         for option in call.options
@@ -88,5 +85,4 @@ def _classify(option: Option) -> Effect:
 
 @cache
 def _compile_words(words: frozenset[str]) -> re.Pattern[str]:
-    """Return a pattern that matches any of these words or phrases as a whole."""
     return re.compile(rf"\b({'|'.join(words)})\b")

@@ -1,14 +1,13 @@
 """Remove the options of recorded calls, and note what each may have done.
 
-`Recorder.watch` records calls such as `set(key, value, nx=True, ttl=5)`, but the built-in data types take no
-options. `without_options` treats each option by the `Effect` that its name suggests:
+The built-in data types take no options, so in `set(key, value, nx=True, ttl=5)` each is treated by the
+`Effect` that its name suggests:
 
 - A condition such as `nx`, or the default of a read, is resolved by `conditional_calls`.
 - Another option, such as `ttl`, may explain a violation on its key. The checker then checks again without the
   operations that `mark_affected` selects, and the verdict is undecided if that passes.
 
-Every option is also listed as left out in the history's *account*, the report of what a verdict omits. A
-*row* is the index of a call, and keys are given by their integer codes.
+Every option is also listed as left out in the account.
 """
 
 from __future__ import annotations
@@ -36,14 +35,11 @@ class LeftOutOption(NamedTuple):
     """An option that was removed, and that could explain a violation on a key."""
 
     cause: str
-    """Names the option, for the message to the user."""
     is_expiry: bool = False
     """Whether it can only make the key disappear."""
 
 
 class _Use(NamedTuple):
-    """One use of an option, as the account lists it."""
-
     name: str
     effect: Effect
     may_hide_violation: bool

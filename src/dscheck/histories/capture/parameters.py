@@ -5,8 +5,8 @@
 >>> call.key, call.argument, call.details.options
 ('cart', 7, [Option(name='ttl', value=5)])
 
-A *watched* call is one that dscheck intercepts in order to record it in a history. The roles follow from the
-signature, and from what the function's name means in the built-in data types:
+What an argument is follows from the signature, and from what the function's name means in the built-in data
+types:
 
 - The key is the parameter `key`. Without one, it is the first parameter of a function such as `get` or `put`,
   if that is called `name`, `path` or the like.
@@ -15,8 +15,7 @@ signature, and from what the function's name means in the built-in data types:
 - The other arguments are the value.
 
 A function is *standard* if its name is that of a built-in read, write or access by key, such as `get` or
-`put`. A name may have different meanings in different types, and `may_mean` tests whether any of them
-satisfies a condition.
+`put`.
 """
 
 from __future__ import annotations
@@ -55,19 +54,13 @@ _CONDITIONS: Final = {"nx", "xx", "if_absent", "if_exists", "if_not_exists", "pr
 
 
 class SplitCall(NamedTuple):
-    """The arguments of a call, by their roles."""
-
     argument: Any
     """The value. Several become a list."""
     key: Any
     default: Any
     """The result of a read that finds nothing."""
     details: WatchedCall
-    """The options, and the order of all arguments, so that a user's specification can get them all.
-
-    For the call in the header, its `arguments` are `(KEY, 0, Option("ttl", 5))`: the key, the value with the
-    index 0, and an option. They are empty if the call has only values, besides a parameter called `key`.
-    """
+    """For the call in the header, its `arguments` are `(KEY, 0, Option("ttl", 5))`."""
 
 
 class Parameters:
@@ -83,13 +76,10 @@ class Parameters:
             parameters = []
         takes_value = may_mean(name, _stores_argument)
         self._is_read = is_plain_read(name)
-        """Whether it may be a function that needs no value, and returns nil if it finds nothing, as `get`."""
         self._is_keyed = name == "delete" or may_mean(
             name, lambda meaning: meaning.is_lookup or meaning.overwrites
         )
-        """Whether the first parameter may be a key under another name."""
         self._is_standard = self._is_read or self._is_keyed or takes_value
-        """Whether the optional parameters are options, unless they are named like a value."""
         self._takes_amount = may_mean(name, lambda meaning: meaning.argument is ArgumentKind.AMOUNT)
         self._takes_old_and_new = may_mean(name, lambda meaning: meaning.argument is ArgumentKind.OLD_AND_NEW)
         self._ignored = ignored
@@ -102,9 +92,9 @@ class Parameters:
         )
         self._required = {parameter.name for parameter in parameters if parameter.default is parameter.empty}
 
-        # The *operands* are the parameters that may be the key or a value. In `put(name, value)`, `name` is
-        # the key. In `put(name)` it is not, because no operand would be left for the value. `_key` is "key"
-        # by default, even if there is no such parameter.
+        # The operands are the parameters that may be the key or a value. In `put(name, value)`, `name` is the
+        # key. In `put(name)` it is not, because no operand would be left for the value. `_key` is "key" by
+        # default, even if there is no such parameter.
         names = [parameter.name for parameter in parameters if parameter.name not in ("self", "cls")]
         operands = [
             name for name in names if name in self._required or name not in _OPTION_NAMES | _CONDITIONS
@@ -121,7 +111,6 @@ class Parameters:
         self._self_count = 1 if self._positional[:1] in (["self"], ["cls"]) else 0
 
     def split(self, args: Sequence[Any], keywords: Mapping[str, Any]) -> SplitCall:
-        """Assign the arguments of a call to their roles."""
         names = [*self._positional, *[""] * len(args)]  # the extra arguments of `*args` have no name
         named = dict(zip(self._positional, args, strict=False)) | dict(keywords)
         # `pairs` has the (name, value) of each argument except `self`. Keywords that could have been
@@ -174,7 +163,6 @@ class Parameters:
         if not self._is_standard or self._takes_old_and_new or (self._variadic and self._is_keyed):
             return ()
         extras = passed if self._is_read else passed[1:]
-        # The values of `*items` after the first have no name.
         names = (name or self._variadic for name in extras if name not in self._required - {self._variadic})
         return tuple(dict.fromkeys(filter(None, names)))
 

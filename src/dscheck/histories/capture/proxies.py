@@ -7,15 +7,9 @@
     proxy["b"], which raises KeyError            get() -> nil on key b
     put_nowait(1) on a queue, which raises Full  enqueue(1), failed
 
-The caller gets the original result or exception. `record_calls` wraps a single function or method.
-
-Each operation is a `Call` of the recorder, used as a context manager. Entering it records the invocation, and
-leaving it records the completion, with the outcome "ok" unless that was changed. An exception that leaves the
-block normally makes the operation *indeterminate*: it may or may not have taken effect. `annotate` adds a
-field to the next of the two records. The field `FIELD` keeps details for which the built-in data types have
-no place, such as an option `ttl=5`, so that a user's own specification can get the whole call.
-
-A *snapshot* is a copy of a value as JSON, which later changes of the value do not affect.
+The caller gets the original result or exception. Details for which the built-in data types have no place,
+such as an option `ttl=5`, go into the field `FIELD`, so that a user's own specification can get the whole
+call.
 """
 
 from __future__ import annotations
@@ -59,13 +53,10 @@ class Call(AbstractContextManager["Call", None], Protocol):
 
 @dataclass(frozen=True, slots=True)
 class WatchSettings:
-    """The recorder's `call`, and the arguments of its `watch`."""
-
     call: Callable[..., Call]
     not_found: ErrorTypes | None
     """The exceptions that mean "not found", as the user declared them; None if they must be guessed."""
     ignored: tuple[str, ...]
-    """The names of the parameters that the user declared to have no effect."""
 
     def may_mean_not_found(self, error: Exception, key: Any) -> bool:
         if self.not_found is not None:
@@ -144,7 +135,6 @@ class RecordingProxy:
             return await self._target.__aexit__(*error)
 
     def _record_for_lock(self, function: str) -> AbstractContextManager[Any]:
-        """Return a context that records a call if the target is a lock."""
         is_lock = hasattr(self._target, "acquire") and hasattr(self._target, "release")
         return self._call(function) if is_lock else nullcontext()
 
@@ -192,7 +182,6 @@ def record_calls(function: Callable[..., Any], settings: WatchSettings, name: st
     @contextmanager
     def record(args: Sequence[Any], options: Mapping[str, Any]) -> Iterator[Callable[[Any], Any]]:
         """Record a call. Yield a function that takes its result, and returns the result for the caller."""
-        # `split` has the key, the argument, the default of a read, and the remaining `details`.
         split = parameters.split(args, options)
         argument = _snapshot_or_describe(split.argument)
         recorded = settings.call(name, argument, key=_snapshot_or_describe(split.key))

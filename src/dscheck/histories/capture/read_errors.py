@@ -4,9 +4,9 @@
 >>> may_mean_not_found(StoreError("code 7"), key="a"), may_mean_not_found(StoreError("timed out"), key="a")
 (True, False)
 
-A *watched* read is a call of the user's client that dscheck records. A read that found nothing may be the
-only evidence of a lost write. So an unknown exception counts as a possible "not found". The history is then
-checked both ways: with a read that found nothing, and with one whose result is unknown.
+A read that found nothing may be the only evidence of a lost write. So an unknown exception counts as a
+possible "not found". The history is then checked both ways: with a read that found nothing, and with one
+whose result is unknown.
 """
 
 from __future__ import annotations
@@ -38,7 +38,6 @@ _TRANSIENT: Final = re.compile(
 )
 """Words in the name or message of an exception that show a failure of the system."""
 _MAX_CAUSES: Final = 5
-"""The length to which a chain of `raise ... from` is followed."""
 
 
 def list_not_found_types(function: str, declared: ErrorTypes | None) -> ErrorTypes:
@@ -75,14 +74,12 @@ def may_mean_not_found(error: BaseException, key: Any) -> bool:
 
 
 def _is_standard_fault(error: Exception) -> bool:
-    """Whether it is one of the standard library's exceptions for a failure of the system."""
     package = type(error).__module__.partition(".")[0]
     is_system_error = isinstance(error, OSError | RuntimeError) or package == "sqlite3"
     return is_system_error and package in sys.stdlib_module_names
 
 
 def _get_message(error: Exception) -> str:
-    """Return the start of the message in lower case, or "" if the exception's `__str__` itself raises."""
     try:
         return str(error)[:1000].lower()
     except Exception:  # the caller must get the original error

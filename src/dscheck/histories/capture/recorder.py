@@ -1,24 +1,11 @@
 """Record a history from Python code: threads, asyncio tasks, or sequential calls.
 
-`Recorder` is the entry point, and has an example. Each `with recorder.call(...)` block is a `Call`, which
-adds two events to the file.
-
 Events enter one queue in real-time order: an invocation before the call starts, and a completion after it
 ends. A background thread writes them. If the process is killed, the file is therefore a valid prefix of the
 history: no recorded result depends on an unrecorded invocation.
 
-An event is a tuple in one of three forms, which the `LogFile` turns into a line of JSON:
-
-    ("invoke", time, process, function, argument, key)
-    ("ok", "fail" or "info", time, process, "result" or "txn", the result, None)
-    ("begin", "end" or "note", time, "", name, detail, None)
-
-"fail" means that the call had no effect, and "info" that it may have had one. A *process* is the history's
-name for a sequence of calls that do not overlap; it is not a process of the operating system. In the tuple it
-is already JSON text, and further fields may follow it.
-
-An event is written later than it is queued, and the program may change a list in between. So a mutable value
-is replaced at once by a *snapshot*, its JSON text. `aliases.attributes` keeps the former names of methods.
+A process is the history's name for a sequence of calls that do not overlap, not a process of the operating
+system.
 """
 
 from __future__ import annotations
@@ -361,7 +348,7 @@ class Transaction(Call):
 
     @property
     def kinds(self) -> set[str]:
-        """The kinds of its steps so far, such as "r" and "append"."""
+        """The kinds of its micro-operations so far, such as "r" and "append"."""
         return {kind for kind, *_ in self._steps}
 
     def read(self, key: Any, value: Any) -> None:
@@ -389,5 +376,6 @@ class Transaction(Call):
         self._steps.append(("delete", key))
 
     def _complete(self, field: str, result: Any) -> None:
-        """Record the steps under the field `txn`. A `result` that the caller has set replaces them."""
+        """Record the micro-operations under the field `txn`. A `result` that the caller has set replaces
+        them."""
         super()._complete("txn", self._steps if result is None else result)

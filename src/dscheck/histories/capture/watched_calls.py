@@ -1,16 +1,13 @@
 """Store and restore what `Recorder.watch` knows about a call beyond its key, argument and result.
 
-`Recorder.watch` wraps a Python object, and records the calls of its methods as operations. Suppose that it
-has a method `put(name, value, ttl)`. The call `put("cart", 7, ttl=5)` is recorded with the key "cart" and the
+For a method `put(name, value, ttl)`, the call `put("cart", 7, ttl=5)` is recorded with the key "cart" and the
 argument 7, as the built-in data types expect. The rest is a `WatchedCall`, which the file has in the field
 `x-watch`. Here it says that the method got the key, then value 0 of the operation's argument, and then the
-*option* `ttl`. From it, the whole call can be restored for a user's own specification:
+option `ttl`. From it, the whole call can be restored for a user's own specification:
 
 >>> call = WatchedCall.from_json({"arguments": ["key", 0, {"ttl": 5}]})
 >>> call.restore_argument(key="cart", argument=7)
 ('cart', 7, 5)
-
-The engine skips that field, so `CallScanner` collects it while the file is read.
 """
 
 from __future__ import annotations
@@ -45,8 +42,6 @@ _MARKER: Final = f'"{FIELD}"'.encode()
 
 
 class Option(NamedTuple):
-    """An argument that is neither the key nor a part of the operation's argument."""
-
     name: str
     value: Any
 
@@ -137,9 +132,6 @@ def _parse_argument(data: Any) -> int | str | Option:
 class CallScanner:
     """Collects the field from the chunks of a file, by the line of each invocation. The engine skips it.
 
-    The reader passes the file's chunks through `scan` on their way to the engine. Afterwards it calls
-    `select` with the line of each operation, and so gets the `WatchedCall` of each row of the history.
-
     An operation is either one line, which has the field `call`, or a line of the type "invoke" and a later
     line for its completion. The field of a completion is merged into that of the invocation by the same
     process.
@@ -147,7 +139,6 @@ class CallScanner:
 
     def __init__(self) -> None:
         self.calls: list[WatchedCall] = []
-        """The distinct calls found so far."""
         self._numbers: dict[str, int] = {}
         """The index in `calls` of each distinct field, by its repr."""
         self._lines, self._indices = array("q"), array("i")
@@ -155,9 +146,7 @@ class CallScanner:
         self._pending: dict[str, tuple[int, dict[str, Any]]] = {}
         """For each process, the index in `_lines` and the field of its latest invocation that had one."""
         self._line = 0
-        """The number of complete lines so far."""
         self._rest = bytearray()
-        """The bytes after the last line break."""
 
     def scan(self, chunks: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the chunks unchanged, and scan them. Raises HistoryError if a field is malformed."""
@@ -214,7 +203,6 @@ class CallScanner:
 
 
 def iter_watched(history: History) -> Iterator[tuple[int, WatchedCall]]:
-    """Yield (row, call) for each row that has a `WatchedCall`."""
     if history.watched is not None:
         yield from ((row, call) for row, call in enumerate(history.watched.tolist()) if call)
 
@@ -233,8 +221,7 @@ def with_all_arguments(history: History) -> History:
     """Return the history as a user's specification takes it: with the options among the arguments.
 
     A key that came from a parameter called `key` remains the operation's key. Any other key moves back among
-    the arguments, and the operation then has none (NIL). The columns of a history hold integer codes, which
-    `code` and `value` convert from and to Python values.
+    the arguments, and the operation then has none (NIL).
     """
     keys, arguments, results = history.key.copy(), history.argument.copy(), history.result.copy()
     code, value = history.values.code, history.values.value

@@ -1,10 +1,16 @@
 """History formats: a reader for each, and a writer for some. `reading.FORMATS` describes their interface.
 
-- `native/` is dscheck's own format.
-- `jepsen/`, `etcd/` and `academic/` read the files of other tools, whose conventions are fixed.
-- `columns/` reads any table, such as CSV, and infers what its columns mean.
+    native/          dscheck's own format
+    jepsen/          Jepsen's EDN, JSON and text logs
+    etcd/            the reports of etcd's robustness tests
+    academic/        the formats of research checkers
+    columns/         any table, such as CSV; it infers what the columns mean
 
-The native format and Jepsen's are parsed by the engine. `json_names` helps to distinguish them,
-`function_table` describes the known functions to the engine, and `engine_columns` turns its output into a
-`History`. Their writers share `encoding` and `log_entries`.
+The engine parses the native format and Jepsen's. They share:
+
+    json_names       scans field names, to distinguish their JSON files
+    function_table   describes the known functions to the engine
+    engine_columns   runs the engine's parser, and turns its output into a `History`
+    encoding         writes values as JSON or EDN
+    log_entries      flattens a history into events, for the writers
 """

@@ -1,4 +1,4 @@
-"""Encode values as JSON or as EDN, Clojure's notation that Jepsen uses, and decode them from JSON.
+"""Encode values as JSON or EDN, and decode them from JSON.
 
 >>> value = {"seen": {1, 2}, "last": None}
 >>> print(format_json(value))  # for the native format, which must restore the set
@@ -48,7 +48,6 @@ def to_json(value: Any) -> Any:
 
 
 def from_json(value: Any) -> Any:
-    """Invert `to_json`."""
     if isinstance(value, list):
         return tuple(from_json(item) for item in value)
     if not isinstance(value, dict):
@@ -81,7 +80,6 @@ def parse_fraction(digits: str) -> float | Decimal:
 
 
 def format_json(value: Any) -> str:
-    """Format a value as one line of JSON, using the `$` objects of `to_json`."""
     return json.dumps(to_json(value), ensure_ascii=False, allow_nan=False)
 
 
@@ -105,7 +103,6 @@ def format_plain_json(value: Any) -> str:
 
 
 def format_edn(value: Any) -> str:
-    """Format a value as EDN. Raises HistoryError for bytes, which EDN lacks."""
     if value is None or isinstance(value, bool):
         return {None: "nil", True: "true", False: "false"}[value]
     if isinstance(value, str):
@@ -128,7 +125,6 @@ def format_edn(value: Any) -> str:
 
 
 def format_edn_keyword(word: str) -> str:
-    """Format a name as a keyword, or as a string if it is not a valid keyword."""
     return f":{word}" if _WORD.fullmatch(word) else format_edn(word)
 
 

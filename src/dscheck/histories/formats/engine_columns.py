@@ -1,14 +1,9 @@
 """Parse a file with the engine, and build a `History` from the columns that it returns.
 
-The readers of the native format and of Jepsen's formats call `parse_file`, and pass its result to
-`build_history`. That result is a dict with a buffer for each column, such as "process" and "outcome". The
-buffers become numpy arrays without a copy, so no Python object is created per operation.
+The engine returns a buffer for each column. The buffers become numpy arrays without a copy, so no Python
+object is created per operation.
 
 The parameter `shape` selects the engine's parser: "json-lines", "json", "edn" or "log".
-
-Keys, arguments and results are stored as integer *codes*, which `Values` decodes. An *atom* is a value
-without parts, such as a string, and a *compound* is a list, set or map of other codes. *Micro-operations* are
-the steps of transactions. A history's *account* lists what was left out or assumed, for the report.
 """
 
 from __future__ import annotations
@@ -40,15 +35,11 @@ Parse = Callable[..., Columns]
 """A function with the signature of `parse_file`."""
 
 _OPTION: Final = re.compile(r"\b(order|truncated)=(\w+)")
-"""Matches a reader option in the engine's error messages.
-
-In braces, as `{order=time}`, it is later rewritten as a flag or as a keyword, according to the caller.
-"""
+"""Matches a reader option in the engine's error messages, which `HistoryError.fix` needs in braces."""
 
 
 @contextmanager
 def as_history_errors(path: Path) -> Iterator[None]:
-    """Convert the engine's parse errors into `HistoryError`, with the file and line."""
     try:
         yield
     except ParseError as error:
@@ -58,7 +49,6 @@ def as_history_errors(path: Path) -> Iterator[None]:
 
 
 def create_reader(shape: str, **format_options: Any) -> Reader:
-    """Create the engine's reader, with the user's vocabulary: the names of functions and outcomes."""
     return Reader(shape, vocabulary=current_vocabulary().export_to_engine(), **format_options)
 
 
@@ -94,7 +84,6 @@ def parse_files(paths: Sequence[Path], folder: Path, shape: str, **format_option
 
 
 def extract_notes(columns: Columns, values: Values) -> list[Note]:
-    """Return the history's records of faults and other system events."""
     notes = map(Note._make, columns["notes"])
     return [note._replace(detail=values.value(note.detail)) for note in notes]
 
@@ -122,7 +111,6 @@ def build_history(
     """
     if not columns["process"]:
         raise HistoryError("the history has no operations", file=path)
-    # The rows whose result the engine has cleared, because it only repeated the argument.
     echoed = np.frombuffer(columns.get("echoed", b""), np.bool_)
     history = History(
         process=_as_int64(columns["process"]),
@@ -149,14 +137,11 @@ def build_history(
         format=format,
         hints={**(hints or {}), **({"warnings": columns["doubts"]} if columns["doubts"] else {})},
     )
-    # A failed read whose error says "not found" may really have returned nil. That is added as an
-    # *alternative reading*, under which the history is checked too.
     history = with_not_found_reading(history, _as_int64(columns["error_rows"]), _as_int64(columns["errors"]))
     return _with_skipped_input(history, columns)
 
 
 def _with_skipped_input(history: History, columns: Columns) -> History:
-    """List the fields and the log lines that the engine has skipped in the history's account."""
     # `fields` has the names of the unused fields, and `lines` counts the lines of other loggers. `unparsed`
     # counts those of the lines that look like operations. With `--disk`, the columns of one part of a history
     # have no such entry.
@@ -176,13 +161,11 @@ def _with_skipped_input(history: History, columns: Columns) -> History:
 
 
 def mark_lines(lines: npt.NDArray[np.int64], marked: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_] | None:
-    """Return which of the lines are marked; None if none is."""
     mask = np.isin(lines, marked) if len(marked) else None
     return mask if mask is not None and mask.any() else None
 
 
 def extract_values(columns: Columns) -> Values:
-    """Return the table that decodes the value codes in the columns."""
     kinds, offsets, items = array("B"), array("q", [0]), array("q")
     kinds.frombytes(columns["compound_kinds"])
     offsets.frombytes(columns["compound_ends"])
@@ -196,10 +179,7 @@ def extract_atoms(columns: Columns) -> LazyAtoms:
 
 
 def extract_micro(columns: Columns) -> MicroOperations | None:
-    """Return the micro-operations, or None if there are no transactions.
-
-    Those of operation `i` are at `offsets[i]:offsets[i + 1]`. The engine returns only the ends.
-    """
+    """Return None if there are no transactions. The engine returns only the ends of the offsets."""
     if not columns["micro_ends"]:
         return None
     return MicroOperations(

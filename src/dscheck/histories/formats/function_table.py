@@ -1,7 +1,7 @@
 """Lists of function names by property, which the engine's readers need before the data type is known.
 
-Jepsen logs the completion of `write(5)` with the value 5, which is an *echo* of the argument and no result.
-But another function may return its argument by coincidence. So the reader must know which functions echo:
+Jepsen logs the completion of `write(5)` with the value 5, which is an echo of the argument and no result. But
+another function may return its argument by coincidence. So the reader must know which functions echo:
 
 >>> "write" in FUNCTION_TABLE.echoing, "read" in FUNCTION_TABLE.jepsen_reads
 (True, True)
@@ -65,7 +65,6 @@ def _list_echoing() -> list[str]:
 
 
 def _list_jepsen_reads() -> list[str]:
-    """Return the functions of Jepsen's data types that take no argument, and whose result matters."""
     functions = (function for datatype in _JEPSEN_TYPES for function in declared_functions(datatype).values())
     return list(dict.fromkeys(function.name for function in functions if function.value_is_result))
 

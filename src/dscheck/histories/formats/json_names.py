@@ -7,7 +7,7 @@
 The names distinguish the native format from Jepsen's. A JSON parser would not do, because the first line may
 be the whole file. The scanner is incremental, and skips the values.
 
-Each top-level object is called an *operation*. The file is either one list of them, or has them one after
+Each top-level object counts as an operation. The file is either one list of them, or has them one after
 another.
 """
 
@@ -32,15 +32,12 @@ _MAX_CHUNKS: Final = 16
 """Beyond this many chunks, scanning continues only inside the first operation."""
 _MAX_NAME_BYTES: Final = 64
 _STRUCTURE: Final = re.compile(rb'["{}\[\],]|\n\s*+')
-"""A quote, a bracket, a comma or a newline."""
 _STRING_BODY: Final = re.compile(rb'[^"\\]*(?:\\.[^"\\]*)*', re.DOTALL)
 """The inside of a string, up to its closing quote or a backslash at the end of the chunk."""
 
 
 @dataclass(slots=True)
 class FieldScanner:
-    """An incremental scanner for the field names of top-level JSON objects."""
-
     text: str = ""
     """The most recent field name."""
     operation: int = 0
@@ -48,12 +45,10 @@ class FieldScanner:
     in_list: bool = False
     """Whether the operations are in one list."""
     is_multiline: bool = False
-    """Whether an operation spans several lines."""
     _has_started: bool = False
     _depth: int = 0
     """The number of open brackets, excluding that of the outer list."""
     _expects_name: bool = False
-    """Whether the next string is a field name."""
     _string: bytearray | None = None
     """The prefix of the string being scanned, or None outside strings."""
     _escaped: int = 0
@@ -97,11 +92,9 @@ class FieldScanner:
                 yield self
 
     def _match_next(self, chunk: bytes, offset: int) -> re.Match[bytes] | None:
-        """Match the rest of the current string, or else the next token that matters."""
         return _STRUCTURE.search(chunk, offset) if self._string is None else _STRING_BODY.match(chunk, offset)
 
     def _handle_token(self, token: bytes) -> None:
-        """Handle a bracket, a comma, an opening quote or a newline."""
         match token:
             case b'"':
                 self._string = bytearray()
@@ -116,7 +109,7 @@ class FieldScanner:
                 self._depth -= 1
             case b",":
                 self._expects_name = self._depth == 1
-            case _:  # a newline
+            case _:
                 self.is_multiline |= self._depth > 0
 
     def _append_to_name(self, part: bytes) -> None:
@@ -124,7 +117,6 @@ class FieldScanner:
             self._string += part[: max(_MAX_NAME_BYTES - len(self._string), 0)]
 
     def _finish_string(self) -> bool:
-        """Handle a closing quote, and return whether the string was a field name."""
         is_name = self._expects_name and self._depth == 1
         if is_name:
             self.text = bytes(self._string or b"").decode("utf-8", "replace")
@@ -134,7 +126,6 @@ class FieldScanner:
 
 
 def scan_first_fields(path: Path) -> Iterator[str]:
-    """Yield the field names of the first operation."""
     return (name.text for name in takewhile(lambda name: name.operation == 1, scan_fields(path)))
 
 

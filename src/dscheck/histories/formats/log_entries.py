@@ -7,10 +7,6 @@
 >>> builder.respond(write)
 >>> [(entry.phase, entry.row) for entry in iter_log_entries(builder.build())]
 [('invoke', 0), ('invoke', 1), ('ok', 1), ('ok', 0)]
-
-A *row* is the index of an operation. A *position* is a place in the order of all invocations and completions,
-and NEVER stands for an end that did not come. The outcome `info` means indeterminate, as after a timeout.
-`History.events` has only the faults.
 """
 
 from __future__ import annotations
@@ -33,7 +29,7 @@ class LogEntry(NamedTuple):
     phase: str
     """For an operation: invoke, ok, fail or info. For a fault: begin or end."""
     row: int
-    """The operation's row, or the fault's index in `History.events`."""
+    """The operation's history row, or the fault's index in `History.events`."""
     time: int | None
 
 
@@ -75,7 +71,6 @@ def _get_time(times: np.ndarray | None, row: int) -> int | None:
 
 
 def _list_fault_boundaries(events: tuple[Event, ...]) -> list[_FaultBoundary]:
-    """Return the beginnings and the ends of the faults, in order."""
     boundaries = []
     for number, event in enumerate(events):
         boundaries.append(_FaultBoundary(event.begin, LogEntry(BEGIN, number, None)))

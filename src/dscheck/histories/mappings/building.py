@@ -1,11 +1,10 @@
-"""Build a history from the *items* that a user's mapping has returned: each an `Op`, `Invoke` or `Return`.
+"""Build a history from the items that a user's mapping has returned.
 
     Invoke("put", 1, process="ann", time=3)       function  argument  process  invoked  returned
     Return(process="ann", time=5)                 put       1         ann      3        5
 
 Invocations are paired with their returns. The operations then form a table with a column for each keyword of
-`Op`, which is called a *role*, and the reader of tables builds the history from that. MISSING is the cell for
-a value that the log does not give.
+`Op`, and the reader of tables builds the history from that.
 """
 
 from __future__ import annotations
@@ -50,15 +49,13 @@ _TIME_ROLES: Final = ("invoked", "returned", "duration")
 def build_from_items(run: MappingRun, options: MappingOptions, name: str) -> tuple[History, Lines]:
     """Return the history and, for each item, the line of the operation that it belongs to.
 
-    An operation has the line of its first item, and a transaction that of its first step:
+    An operation has the line of its first item, and a transaction that of its first micro-operation:
 
         line   item         `lines`, by operation    `item_lines`, by item
         1      Invoke A     1                        1
         2      Invoke B     2                        2
         3      Return A                              1
         4      Return B                              2
-
-    `first` and `last` have the index of each operation's first and last item, here [0, 1] and [2, 3].
     """
     units = {"invoked": options.time_unit, "returned": options.time_unit, "duration": options.duration_unit}
     lines, item_lines, is_timed = run.lines, np.array(run.lines), True
@@ -75,9 +72,8 @@ def build_from_items(run: MappingRun, options: MappingOptions, name: str) -> tup
     columns = run.items.pop_columns()
     _check_columns(columns, lines)
     datatype = options.hints.get("datatype")
-    # Conditional writes need the data type `versioned-kv`, unless the user has chosen another.
-    # `has_own_functions` is False only in a check against a built-in type, where `setnx` and `cas` have their
-    # usual meanings.
+    # Conditional writes need the data type `versioned-kv`, unless the user has chosen another. Only in a
+    # check against a built-in type do `setnx` and `cas` have their usual meanings.
     may_be_store = datatype == "versioned-kv" or (datatype is None and has_own_functions.get() is False)
     if may_be_store and (_expand_creating_writes(columns, lines) or _has_cas_with_fields(columns)):
         datatype = "versioned-kv"
@@ -106,7 +102,6 @@ def _advise_on_mapping() -> Iterator[None]:
         with use_formatter(partial(_format_option, current_formatter())):
             yield
     except HistoryError as error:
-        # One error may bundle several `questions` about the table, each with a fix of its own.
         for question in (error, *getattr(error, "questions", ())):
             question.fix = _drop_table_advice(question.fix or "")
         if (mark := UNLISTED_STATUS.lower()) in error.problem:
@@ -121,7 +116,6 @@ def _format_option(outer: OptionFormatter, name: str, value: str) -> str:
 
 
 def _drop_table_advice(fix: str) -> str | None:
-    """Remove the clauses of a fix that suggest the option `columns`, which they write as `{columns=...}`."""
     return "; ".join(part for part in fix.split("; ") if "{columns=" not in part) or None
 
 
@@ -136,9 +130,8 @@ def _has_cas_with_fields(columns: Mapping[str, Column]) -> bool:
 def _expand_creating_writes(columns: dict[str, Column], lines: Sequence[int]) -> bool:
     """Turn each `setnx(v)` into `put({"value": v, "if_absent": True})`. Return whether there was one.
 
-    The same goes for the other `CREATING_COMMANDS`, which write only if the key is absent. A reply that says
-    whether the write was applied becomes True or False. `renamed` has the user's translations of function
-    names.
+    The same goes for the other `CREATING_COMMANDS`. A reply that says whether the write was applied becomes
+    True or False.
     """
     renamed = current_vocabulary().functions
 
@@ -165,7 +158,6 @@ def _expand_creating_writes(columns: dict[str, Column], lines: Sequence[int]) ->
 
 
 def _check_columns(columns: Mapping[str, Column], lines: Sequence[int]) -> None:
-    """Raise HistoryError for mistakes that only a mapping can make."""
     functions = columns["function"]
     for row, function in zip(functions.first_rows, functions.distinct, strict=True):
         if not isinstance(function, str | int) or not str(function).strip():
@@ -199,7 +191,7 @@ def _format_timedelta(cell: Any) -> Any:
 
 
 def _find_first_steps(columns: Mapping[str, Column], lines: Sequence[int], item_lines: Lines) -> Lines:
-    """Replace the line of each step by that of the first step of its transaction."""
+    """Replace the line of each micro-operation by that of the first one of its transaction."""
     processes = columns.get("process") or Column.repeat(None, len(lines))
     first_lines: dict[tuple[str, str], int] = {}
     starts = {
@@ -211,5 +203,4 @@ def _find_first_steps(columns: Mapping[str, Column], lines: Sequence[int], item_
 
 
 def _without_times(history: History) -> History:
-    """Drop times that only number the events."""
     return replace(history, invoke_time=None, return_time=None)

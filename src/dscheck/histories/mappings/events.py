@@ -1,8 +1,5 @@
 """Pair the invocations in a log with their returns.
 
-A *mapping*, the user's function for a log, turns each record into *items*: a whole operation (`Op`), or an
-*event*, which is an `Invoke` or a `Return`. `lines` has the line of each item, for error messages.
-
 >>> items = [Invoke("put", 1, process="ann"), Invoke("get", process="bob"), Return(process="ann")]
 >>> pairing = pair_events(items, lines=[1, 2, 3])
 >>> [(op.function, op.invoked, op.returned) for op in pairing.operations]
@@ -26,8 +23,6 @@ Item = Op | Invoke | Return
 
 
 class Pairing(NamedTuple):
-    """Whole operations, and the indices of the items that each was made from."""
-
     operations: list[Op]
     first: list[int]
     """For each operation, the index of its invocation."""
@@ -62,7 +57,6 @@ def pair_events(items: Sequence[Item], lines: Sequence[int]) -> Pairing:
 
 
 def _check_times(items: Sequence[Item], lines: Sequence[int]) -> bool:
-    """Return whether the items have times. Raises HistoryError if only some have."""
     is_timed = [
         (item.invoked, item.returned) != (None, None) if isinstance(item, Op) else item.time is not None
         for item in items
@@ -95,7 +89,6 @@ def _match_returns(items: Sequence[Item], lines: Sequence[int]) -> dict[int, int
             problem = f"the {type(item).__name__} has neither an id nor a process"
             raise HistoryError(problem, line=lines[index], fix="give one, to pair invocations with returns")
         caller = f"process {item.process}" if item.id is None else f"call {item.id}"
-        # an id is qualified by the process only if every event has a process
         owner = str(item.process) if by_process or item.id is None else None
         calls = pending[owner, str(item.id)]
         if isinstance(item, Return):
@@ -114,7 +107,6 @@ def _match_returns(items: Sequence[Item], lines: Sequence[int]) -> dict[int, int
 
 
 def _is_matched_in_order(event: tuple[int, Invoke | Return]) -> bool:
-    """Return false for an invocation with an id, which may come after its return in the log."""
     _, item = event
     return item.id is None or type(item) is Return
 
@@ -147,7 +139,7 @@ def _join(call: Invoke, end: Item) -> Op:
     if isinstance(end, Return):
         operation.result, operation.outcome, operation.error = end.result, end.outcome, end.error
         operation.returned = end.time
-        # `micro` has the steps of a transaction. Those of the return include the values that were read.
+        # The micro-operations of the return include the values that were read.
         operation.micro = call.micro if end.micro is None else end.micro
     else:
         operation.outcome = "unknown"

@@ -11,17 +11,15 @@ A field that the mapping never reads may matter, as a condition on a write does.
 >>> {name: list(cells) for name, cells in unread.to_columns().items()}
 {'request.ttl': [5]}
 
-A *mapping* is the user's function that turns a record of a log into operations. A *cell* is the content of
-one field in one record, and MISSING if the record lacks the field. The reader of a log works in batches:
+The reader of a log works in batches:
 
 1. It wraps each record with `track`, and calls the mapping. All records share one `Usage`.
 2. It calls `read_whole` on the values that the mapping passed on, since these are used as a whole.
 3. It passes the batch's original records to `UnreadFields.add`, which keeps the cells that are unread so far.
 4. After the last batch it calls `to_columns`, which leaves out the fields that a later batch did read.
 
-`fields_of` and `parse_value` are helpers for users' mappings. If `fields_of` splits a text such as
-`get x ttl=5`, it replaces that text in the original record by a dict of its parts. Step 3 then finds an
-unread part, such as `ttl`, like any other nested field.
+If `fields_of` splits a text such as `get x ttl=5`, it replaces that text in the original record by a dict of
+its parts. `UnreadFields.add` then finds an unread part, such as `ttl`, like any other nested field.
 """
 
 from __future__ import annotations
@@ -64,7 +62,6 @@ class Usage:
     """The fields that were read as an object or list, or were split. Their parts may still be unread."""
 
     def enter(self, name: Any) -> Usage:
-        """Return the usage of the fields nested in one field."""
         if name not in self.nested:
             self.nested[name] = Usage()
         return self.nested[name]
@@ -125,8 +122,6 @@ class _Object(Record):
 
 
 class _Items(list[Any]):
-    """A list whose objects are records."""
-
     __slots__ = ("original", "usage")
     original: list[Any]
     usage: Usage
@@ -170,11 +165,9 @@ class UnreadFields:
         self._ignored = ignored
         """The top-level fields that are declared irrelevant. They are listed, but without their cells."""
         self._count = 0
-        """The number of records so far."""
         self._parts: dict[FieldPath, dict[int, Column]] = {}
         """For each field, a column of cells for each batch, by the index of the batch's first record."""
         self._dropped: set[FieldPath] = set()
-        """The fields beyond `_MAX_FIELDS`."""
         self._is_logfmt = False
 
     def add(self, records: Sequence[Any], *, is_logfmt: bool = False) -> None:
@@ -211,7 +204,6 @@ class UnreadFields:
 
     @property
     def omission(self) -> Omission:
-        """The fields beyond the limit, whose cells were not kept."""
         count = sum(not self._was_read(path) for path in self._dropped)
         remedy = "remove the fields that do not matter from the log"
         return count_omission(count, "more field", "too many to examine", remedy=remedy, may_hide=True)
@@ -263,7 +255,6 @@ def _iter_unread(
 
 
 def _list_names(objects: Sequence[dict[Any, Any]]) -> Iterable[Any]:
-    """Return the names of all fields, in the order of their first occurrence."""
     # Counting the names is fast, and lets the loop stop as soon as it has seen them all.
     count = len(set().union(*objects))
     names: dict[Any, Any] = {}
@@ -275,7 +266,6 @@ def _list_names(objects: Sequence[dict[Any, Any]]) -> Iterable[Any]:
 
 
 def _drop_pairs_from_text(record: dict[Any, Any]) -> dict[Any, Any]:
-    """Return a logfmt record whose `text` has only the words that are not among its fields."""
     # The text is already a dict of parts if the mapping has split it with `fields_of`.
     words = record[_TEXT]
     if isinstance(words, str):
@@ -303,7 +293,6 @@ def _merge_objects(value: Any) -> dict[Any, Any]:
 
 
 def _is_group_of_fields(objects: Sequence[dict[Any, Any]], name: Any) -> bool:
-    """Return whether a field holds only objects, with few enough names that each is a field of its own."""
     # For speed, the first cell alone rules out most fields.
     if type(next(fields[name] for fields in objects if name in fields)) not in (dict, type(None)):
         return False

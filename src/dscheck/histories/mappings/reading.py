@@ -3,12 +3,8 @@
     def read_record(record):
         return Op(record["verb"], value=record["v"], process=record["who"])
 
-`read_mapped` is the entry point. It takes these steps:
-
-1. `MappingRun` calls the function on each record. It collects the returned *items*, each an `Op`, an `Invoke`
-   or a `Return`, and the fields that the function never read.
-2. `build_from_items` makes a history of the items.
-3. The unread fields are examined like the unused columns of a table, since one of them may matter.
+The fields that the function never reads are examined like the unused columns of a table, since one of them
+may matter.
 """
 
 from __future__ import annotations
@@ -75,11 +71,7 @@ def read_mapped(mapping: MappingSource, sources: Sources, read_options: ReadOpti
 def _read_logs(
     function: Callable[..., Any], options: MappingOptions, logs: Sequence[RecordReader], name: str
 ) -> History:
-    """Build the history.
-
-    With several logs, each line number gets an offset that identifies its file. The caller splits the two
-    again, with `unpack_lines` and `unpack_errors`.
-    """
+    """Build the history. With several logs, its line numbers are packed, and the caller unpacks them."""
     run = MappingRun(function, options.ignore)
     with collect_garbage_rarely():
         for index, log in enumerate(logs):
@@ -110,8 +102,6 @@ def _with_questions(history: History, questions: Sequence[str]) -> History:
     """Make both a pass and a violation undecided while the mapping has unanswered questions."""
     remedy = UNANSWERED_REMEDY
     causes = [f'the unanswered question "{question}"' for question in questions]
-    # An `Alternative` without a change means that anything may have happened, so no violation stands. An
-    # `Omission` that may hide a violation prevents "holds".
     alternatives = (Alternative(cause, remedy) for cause in causes)
     omissions = [
         Omission(cause, 1, "a guess of the mapping", remedy, may_hide_violation=True) for cause in causes

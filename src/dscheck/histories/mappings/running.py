@@ -1,12 +1,6 @@
 """Call a user's mapping on each record of a log, and collect what it returns.
 
-    {"verb": "get", "v": 1, "host": "a"}    gives    Op("get", value=1)    and leaves `host` unread
-
-An *item* is what the mapping returns: a whole operation (`Op`), or one of its two *events* (`Invoke` and
-`Return`). A *role* is a keyword of `Op`, and MISSING is the cell for a value that the log does not give.
-
-The mapping gets a copy of each record from `track`, which notes the fields that are accessed. `read_whole`
-notes all fields of a part of a record as read.
+{"verb": "get", "v": 1, "host": "a"}    gives    Op("get", value=1)    and leaves `host` unread
 """
 
 from __future__ import annotations
@@ -47,13 +41,10 @@ _ROLES_WITH_RECORDS: Final = (*_VALUE_ROLES, "key", "micro")
 
 
 class MappingRun:
-    """Collects what a mapping returns, and the fields that it does not read."""
-
     def __init__(self, function: Callable[..., Any], ignored: Sequence[str]) -> None:
         self._map = _bind_notes(function)
         self.items = Items()
         self.lines = array("q")
-        """The line of each item."""
         self.first_items = array("q")
         """For each record that was not passed over, the index of its first item."""
         self.passed_over = 0
@@ -70,7 +61,6 @@ class MappingRun:
     def _map_batch(
         self, batch: Iterable[tuple[int, Any]], file: str, line_offset: int
     ) -> tuple[list[Item], list[Any]]:
-        """Map some records. Return their items, and the records that were not passed over."""
         items: list[Item] = []
         used, usage, lines, apply = [], self.unread.usage, self.lines, self._map
         for line, record in batch:
@@ -115,7 +105,6 @@ def _bind_notes(function: Callable[..., Any]) -> Callable[[Any], Any]:
 
 
 def _list_items(result: Any, record: Any) -> list[Item]:
-    """Return the items in a mapping's result. Raises HistoryError if it has anything else, or is None."""
     if result is None:
         problem = f"the mapping does not know the record {shorten(repr(record), _MAX_ERROR_WIDTH)}"
         raise HistoryError(problem, fix="return an Op for it, or [] to pass over it")
@@ -160,7 +149,6 @@ class Items:
         """
 
     def add(self, batch: list[Item]) -> None:
-        """Add the next items, and note the records in their values as read."""
         if self._objects or set(map(type, batch)) != {Op} or _is_any_shared(batch):
             self._objects += batch
             for role in _ROLES_WITH_RECORDS:
@@ -175,17 +163,14 @@ class Items:
 
     @property
     def has_events(self) -> bool:
-        """Whether there is an `Invoke` or a `Return`."""
         return any(not isinstance(item, Op) for item in self._objects)
 
     def to_objects(self) -> list[Item]:
-        """Return all items."""
         columns = [Column.concatenate(parts) for parts in self._parts.values()]
         stored = [Op(**dict(zip(self._parts, row, strict=True))) for row in zip(*columns, strict=True)]
         return [*stored, *self._objects]
 
     def replace(self, operations: Sequence[Op]) -> None:
-        """Replace all items."""
         self._parts, self._objects = {role: [] for role in _DEFAULTS}, list(operations)
 
     def pop_columns(self) -> dict[str, Column]:
@@ -208,8 +193,7 @@ class Items:
 
     def _store(self, operations: list[Item]) -> None:
         for role, parts in self._parts.items():
-            # In these roles, `Op` has `...` for a value that is not given. `of_scalars` is the fast path, and
-            # returns None unless all cells are None, bool, int or str.
+            # In these roles, `Op` has `...` for a value that is not given.
             missing = ... if role in _VALUE_ROLES else MISSING
             parts.append(
                 Column.of_scalars(operations, role, missing)

@@ -5,8 +5,7 @@
 >>> split_fields('put(x, 1) user="Ann Lee" => ok (3ms)')
 {0: 'put', 'arg0': 'x', 'arg1': '1', 'user': 'Ann Lee', '=>': 'ok', 'duration': '3ms'}
 
-A *record* is one entry of a log. A part without a name gets its position. This module serves *mappings*, the
-user's functions that turn records into operations, and the code that drafts such a function for a log.
+A part without a name gets its position.
 
 The patterns have possessive quantifiers (`*+`, `++`), to avoid backtracking on long lines.
 """
@@ -155,7 +154,6 @@ def _name_replies(words: list[_Word]) -> Iterator[_Word]:
 
 
 def _name_reply(word: _Word, mark: str) -> _Word:
-    """Name a reply. Erlang's `{ok, 5}` is the result 5, and `{error, timeout}` is an error."""
     if tagged := _TAGGED.fullmatch(word.bracketed):
         return word._replace(name=mark if tagged[1] == "ok" else "error", bracketed="", plain=tagged[2])
     return word._replace(name=mark)
@@ -201,7 +199,6 @@ def _split_call(word: _Word, taken: Container[Any]) -> tuple[str, dict[str, Any]
 
 
 def _split_arguments(text: str) -> dict[str, Any]:
-    """Return the arguments of a call. Those without a name are arg0, arg1 and so on."""
     return {
         name if isinstance(name, str) else f"arg{name}": word.removesuffix(",")
         for name, word in _split_words(text).items()

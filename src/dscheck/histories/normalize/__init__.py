@@ -1,13 +1,19 @@
 """Undo the way in which a history was saved, so that the readers get clean input.
 
 A gzipped log with the line `12:00:01 INFO {"f": "read"}`, for example, reaches the reader as `{"f": "read"}`.
-The steps are, in order:
 
-1. `archives` and `folders` find the files, and `compression` decompresses each.
-2. `text` converts it to UTF-8, and `docker` unwraps the output of a container.
-3. `objects`, `logfmt` or `loggers` extracts the records from the lines. `other_lines` decides whether a line
-   without one may be dropped.
+    folders       selects the files of a history; `archives` extracts zip and tar files
+    compression   decompresses a file
+    stage         selects and chains these conversions:
+      text        to UTF-8
+      docker      unwraps the output of a container
+      objects     extracts JSON or EDN records from the lines
+      logfmt      rewrites logfmt as JSON
+      loggers     prepares Jepsen's text logs
+    other_lines   decides whether a line without a record may be dropped
+    lines         rewrites a stream line by line
+    report        `Report`: the guesses, omissions and first error of one pass over a file
 
-`stage` selects and chains the steps from 2 on. Each step streams, keeps the line numbers of the user's file
-(`lines`), and adds its guesses and omissions to a `report`.
+Each conversion streams `chunks` of bytes, and keeps the line numbers of the user's file. `head` is a copy of
+the stream's beginning. `user_roles` is the option `columns`, as in {"process": "tid"}.
 """

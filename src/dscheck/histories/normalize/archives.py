@@ -1,7 +1,7 @@
 """Extract zip and tar archives, which are then read like folders.
 
-An archive is untrusted input, and a small one can expand enormously. So `current_limits().check_size` is
-given the extracted size and the archive's size on disk, and raises an error if the first is too large.
+An archive is untrusted input, and a small one can expand enormously. So the extracted size is limited,
+relative to the archive's size on disk.
 """
 
 from __future__ import annotations
@@ -32,12 +32,10 @@ _FIX: Final = "extract it, and give dscheck the folder"
 
 
 def has_archive_magic(head: bytes) -> bool:
-    """Return whether decompressed bytes begin a zip or tar file."""
     return head.startswith(ZIP_MAGIC) or head.startswith(_TAR_MAGIC, _TAR_MAGIC_OFFSET)
 
 
 def is_workbook(path: Path) -> bool:
-    """Return whether a zip file is an xlsx workbook."""
     try:
         with open_zip(path) as archive:
             return _WORKBOOK_PART in archive.namelist()

@@ -1,4 +1,4 @@
-r"""Unwrap the logs of Docker's json-file driver, which stores each line of output in an *entry*:
+r"""Unwrap the logs of Docker's json-file driver, which stores each line of output in an entry:
 
     {"log": "op=get key=1\n", "stream": "stdout", "time": "2026-01-05T10:00:00Z"}
 
@@ -22,7 +22,6 @@ _FIRST_LINES: Final = 8
 
 
 def is_docker_log(head: bytes) -> bool:
-    """Return whether one of the first lines of `head`, the beginning of a file, is an entry."""
     if b'"log"' not in head[: 1 << 15]:  # a quick test, which most files fail
         return False
     complete_lines = head.split(b"\n", _FIRST_LINES)[:-1]
@@ -34,9 +33,6 @@ def unwrap_docker_log(chunks: Iterable[bytes], head: bytes, report: Report) -> I
 
     Docker splits a long line into several entries, of which only the last ends in a line break. The parts are
     joined on the line of the last entry, and the other lines become blank, so line numbers stay valid.
-
-    `chunks` are the whole file, and `head` is a copy of its beginning. `report` collects the guesses about
-    the file, and the first error, which the caller raises later.
     """
     report.guesses.append(Guess("lines", "Docker's field log"))
     unfinished: dict[str, list[str]] = {}  # for stdout and stderr, the parts of the current line

@@ -10,8 +10,8 @@ A folder usually has other files too. `split_history_files` decides which to rea
 `report_skipped_files` lists the rest in the report. If one of them may be another part of the history, it
 makes "holds" undecided.
 
-A *run* is the folder of one test by Jepsen, `dscheck record` or `dscheck simulate`. A file has a *known
-format* if some reader recognises it with a score above `_MAX_ACCIDENTAL_SCORE`.
+A run is the folder of one test run by Jepsen, `dscheck record` or `dscheck simulate`. A file has a known
+format if some reader recognises it with a score above `_MAX_ACCIDENTAL_SCORE`.
 """
 
 from __future__ import annotations
@@ -53,7 +53,6 @@ _BY_KEY_FOLDER: Final = "independent"
 """The folder in which Jepsen repeats the operations of its history, key by key."""
 _COMPRESSION_SUFFIXES: Final = (".gz", ".xz", ".bz2", ".zst")
 _MAGIC_BYTES: Final = 512
-"""The length of the beginning of a file by which an archive is recognised."""
 
 
 @contextmanager
@@ -132,7 +131,6 @@ def split_history_files(paths: Sequence[Path], score: Scorer) -> tuple[Sequence[
 
 
 def _find_simulated_history(paths: Sequence[Path]) -> Path | None:
-    """Return the history if all these files belong to one run of `dscheck simulate`."""
     for folder in (path.parent for path in paths if path.name == "plan.json"):
         is_simulation = all(folder / name in paths for name in _SIMULATION_FILES)
         if is_simulation and all(folder in path.parents for path in paths):
@@ -141,7 +139,6 @@ def _find_simulated_history(paths: Sequence[Path]) -> Path | None:
 
 
 def _find_copies_by_key(paths: Sequence[Path]) -> set[Path]:
-    """Return the files in `independent/` beside a Jepsen history. They repeat its operations, key by key."""
     names = ("history.edn", _JEPSEN_TEXT_FILE)
     folders = {path.parent / _BY_KEY_FOLDER for path in paths if _strip_compression(path).name in names}
     return {path for path in paths if not folders.isdisjoint(path.parents)}
@@ -193,10 +190,9 @@ def _split_by_suffix(paths: Sequence[Path], score: Scorer) -> tuple[Sequence[Pat
 def report_skipped_files(others: Sequence[Path], first_read: Path, score: Scorer) -> Iterator[Omission]:
     """Yield two omissions for the files of a folder that were not read.
 
-    An `Omission` is the report's entry for input that was not checked. A file is *similar* if it has a known
-    format, and the suffix of a table or of `first_read`, the first file of the history. It may then be
-    another part of the history, and so may hide a violation. The first omission counts the files that are not
-    similar, and the second those that are.
+    A file is similar if it has a known format, and the suffix of a table or of `first_read`, the first file
+    of the history. It may then be another part of the history, and so may hide a violation. The first
+    omission counts the files that are not similar, and the second those that are.
 
     Beside the history of a Jepsen or etcd run, the first omission is `ignored`: left out on purpose, so that
     even `--strict` accepts it.

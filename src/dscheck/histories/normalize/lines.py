@@ -31,7 +31,6 @@ def iter_blocks(chunks: Iterable[bytes]) -> Iterator[bytes]:
 
 
 def rewrite_block(block: bytes, first_line: int, rewrite: LineRewriter) -> bytes:
-    """Apply `rewrite` to each line that is not blank."""
     lines = enumerate(block.split(b"\n"), first_line)
     return b"\n".join(
         [rewrite(line, number) if line and not line.isspace() else b"" for number, line in lines]
@@ -39,7 +38,6 @@ def rewrite_block(block: bytes, first_line: int, rewrite: LineRewriter) -> bytes
 
 
 def rewrite_lines(chunks: Iterable[bytes], rewrite: LineRewriter) -> Iterator[bytes]:
-    """Apply `rewrite` to each line of a stream that is not blank."""
     number = 1
     for block in iter_blocks(chunks):
         yield rewrite_block(block, number, rewrite)
@@ -47,8 +45,6 @@ def rewrite_lines(chunks: Iterable[bytes], rewrite: LineRewriter) -> Iterator[by
 
 
 def drop_matching(chunks: Iterable[bytes], pattern: re.Pattern[str], report: Report) -> Iterator[bytes]:
-    """Drop the lines in which the user's pattern is found."""
-
     def drop(line: bytes, _number: int) -> bytes:
         if not pattern.search(line.decode(errors="replace").rstrip("\r")):
             return line

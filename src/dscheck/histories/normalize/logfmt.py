@@ -66,12 +66,6 @@ def convert_logfmt(
     """Yield the operations as JSON, and drop the other lines. All values are strings, as in CSV.
 
     A line is an operation if its names look like the columns of a history, such as `client` and `op`.
-
-    Args:
-        chunks: the content of the file.
-        head: a copy of its beginning, as a sample of what its operations look like.
-        user_roles: the option `columns`, which gives the name for a role, as in {"process": "tid"}.
-        report: gets the guess of the format, the count of dropped lines, and any error.
     """
     report.guesses.append(Guess("lines", "logfmt"))
     words = collect_words(map(parse_logfmt, head.decode(errors="replace").split("\n")), user_roles)
@@ -87,7 +81,6 @@ def convert_logfmt(
                 report.note_prefix(_FIRST_PAIR.split(text, maxsplit=1)[0])
         if is_operation[names]:
             return json.dumps(fields).encode()
-        # A line that resembles the sampled operations may be a damaged one, and is recorded as an error.
         drop_other_line(text, number, words, report)
         return b""
 

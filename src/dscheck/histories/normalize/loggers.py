@@ -25,7 +25,6 @@ _ENTRY: Final = re.compile(rb"(?<!\w):[a-z]|\b(?:INFO|WARN|ERROR|DEBUG|TRACE)\b"
 
 
 def drop_titles(chunks: Iterable[bytes], report: Report) -> Iterator[bytes]:
-    """Drop the lines before the first entry, such as titles and comments."""
     blocks = iter_blocks(chunks)
     first = next(blocks, b"")
     entry = _ENTRY.search(first)

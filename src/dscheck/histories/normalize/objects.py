@@ -5,9 +5,8 @@
     {"op": "put",                             is unchanged,
      "key": 1}                                and so is the rest of that object
 
-EDN is Clojure's notation, in which Jepsen writes `{:type :ok, :f :read}`. A line without an object may still
-resemble an operation, as `retrying put key=7` does. Dropping it could change the verdict, so it is an error.
-The `Report` collects such errors, the number of dropped lines, and the guesses that are shown to the user.
+A line without an object may still resemble an operation, as `retrying put key=7` does. Dropping it could
+change the verdict, so it is an error.
 """
 
 from __future__ import annotations
@@ -35,8 +34,6 @@ _PREFIX_GUESS: Final = Guess("line prefixes", "ignored")
 
 
 class Syntax(NamedTuple):
-    """The patterns of a notation for objects."""
-
     start: re.Pattern[bytes]
     """The beginning of an object after a prefix."""
     own_line: re.Pattern[bytes]
@@ -67,10 +64,7 @@ def parse_json_object(line: bytes) -> dict[str, Any]:
 
 
 def collect_words(objects: Iterable[Mapping[str, Any]], user_roles: Mapping[str, str]) -> OperationWords:
-    """Return the functions, keys and field names of the first objects, to recognise damaged operations.
-
-    `user_roles` is the option `columns`, in which the user says what fields hold, as in {"function": "op"}.
-    """
+    """Return the functions, keys and field names of the first objects, to recognise damaged operations."""
     sample = list(islice(filter(None, objects), _SAMPLE_OBJECTS))
     headers = list({name: None for row in sample for name in row})
     words = OperationWords()
@@ -81,10 +75,8 @@ def collect_words(objects: Iterable[Mapping[str, Any]], user_roles: Mapping[str,
 class ObjectExtractor:
     """Extracts the objects of one file.
 
-    Most files need no change. So a chunk in which every line begins an object *passes*: it is yielded as it
-    is, after one quick test in the engine. Only other chunks are examined line by line.
-
-    `head` is the beginning of the file, which shows what its operations look like.
+    Most files need no change. So a chunk in which every line begins an object passes: it is yielded as it is,
+    after one quick test in the engine. Only other chunks are examined line by line.
     """
 
     def __init__(self, syntax: Syntax, head: bytes, user_roles: Mapping[str, str], report: Report) -> None:
@@ -108,7 +100,6 @@ class ObjectExtractor:
         unchanged. `passed` has that line's beginning, so the whole line can be tested for an open object. The
         next line loses its prefix. `{"d` is incomplete, and waits in `pending` for the next chunk.
         """
-        # `number` is that of the current line, for error messages.
         number, is_at_line_start = 1, True
         passed: list[bytes] = []  # the latest chunks that passed; they include a whole line
         pending: list[bytes] = []  # the beginning of a line that has to be examined

@@ -8,9 +8,6 @@ False
 
 Dropping a read could hide a violation, and dropping a write could cause a false one. So a line that resembles
 an operation is refused, not dropped.
-
-A column's *role* is its meaning, such as "function" or "key", and `ROLES` lists the usual headers of each
-role. `Report` collects what reading a file has dropped, and the error for which the file is refused.
 """
 
 from __future__ import annotations
@@ -25,14 +22,11 @@ from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
 from dscheck.histories.normalize.report import NO_OPERATION, Report
 
 IGNORE_FIX: Final = "repair it or, if it is no operation, skip such lines with {ignore_lines=REGEX}"
-"""The advice in the error. The braces mark an option, which is formatted for the command line or for Python.
-"""
 _COMMON_FUNCTIONS: Final = ("read", "write", "cas", "get", "put", "append", "enqueue", "dequeue", "txn")
 _EVENT_TYPES: Final = {"invoke", "ok", "fail"}
 _OPERAND_WORDS: Final = {"key", "value", "nil", "null", "->", *_EVENT_TYPES}
 _DECISIVE_ROLES: Final = ("function", "key", "argument", "result", "value", "invoked", "returned", "micro")
-"""The roles that only an operation has, unlike a time or a process. "micro" is a transaction's list of steps.
-"""
+"""The roles that only an operation has, unlike a time or a process."""
 _WORD: Final = re.compile(r"""[^\s,;|=()\[\]{}"']+""")
 _NUMBER: Final = re.compile(r"[-+]?\d+(\.\d+)?")
 _FIELD: Final = re.compile(r"""(?<![\w.-])([\w.-]++)(?:["']\s*+:|=)|(?<![\w:]):([\w-]++)\s""")
@@ -40,7 +34,6 @@ _FIELD: Final = re.compile(r"""(?<![\w.-])([\w.-]++)(?:["']\s*+:|=)|(?<![\w:]):(
 _OBJECT_PART: Final = re.compile(r'"\s*+:\s*+["\d\[{tfn-]|^[^{]*\}[\s,]*+$|\{\s*+$|^[\s\d.]++$')
 """A field of a JSON object, the end or the beginning of a cut object, or a bare number."""
 _MAX_EXAMINED: Final = 1 << 12
-"""The number of characters of a line that are examined."""
 
 
 @dataclass(slots=True)
@@ -53,12 +46,11 @@ class OperationWords:
     fields: set[str] = field(
         default_factory=lambda: {name for role in _DECISIVE_ROLES for name in ROLES[role]}
     )
-    """The field names that have one of the `_DECISIVE_ROLES`."""
 
     def add(
         self, headers: Sequence[str], columns: Sequence[Iterable[Any]], user_roles: Mapping[str, str]
     ) -> None:
-        """Add the words of a table. `user_roles` is the option `columns`: the headers that the user named."""
+        """Add the words of a table."""
         present = {role: name for role, name in user_roles.items() if name in headers}
         for role, index in assign_roles(headers, present).columns.items():
             if role in _DECISIVE_ROLES:
@@ -90,7 +82,7 @@ class OperationWords:
         words = list(_normalise_words(_WORD.findall(line)))
         if self.functions.isdisjoint(words):
             return False
-        return any(  # as in `put 7`, `put x=1`, `ok put` or `op put`
+        return any(
             (first in self.functions and (self._is_operand(second) or f"{second}=" in line.lower()))
             or (second in self.functions and (self._is_operand(first) or first in ROLES["function"]))
             for first, second in pairwise(words)
@@ -108,7 +100,6 @@ def drop_other_line(line: str, number: int, words: OperationWords, report: Repor
 
 
 def refuse_line(line: str, number: int, report: Report) -> None:
-    """Refuse the file because a line may be an operation."""
     problem = f"the line looks like a damaged or differently written operation: {line.strip()[:80]!r}"
     report.refuse(problem, line=number, fix=IGNORE_FIX)
 

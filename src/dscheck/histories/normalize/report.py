@@ -1,9 +1,4 @@
-"""Collect what was guessed, dropped or wrong while one file was prepared for its reader.
-
-A `Guess` is an interpretation that was chosen, such as "the lines are logfmt". An `Omission` is input that is
-not checked, such as 3 lines without an operation. Both later go into the history's *account*, the part of the
-printed result that says what was checked and left out.
-"""
+"""Collect what was guessed, dropped or wrong while one file was prepared for its reader."""
 
 from __future__ import annotations
 
@@ -29,14 +24,12 @@ _SKIP_LINES: Final = "skip such lines with --ignore-lines"
 class Report:
     """The findings of one pass over a file.
 
-    A step of the preparation records an error and continues, so that the format of a damaged file can still
-    be detected.
+    A conversion records an error and continues, so that the format of a damaged file can still be detected.
     """
 
     path: Path
     guesses: list[Guess] = field(default_factory=list)
     dropped: Counter[str] = field(default_factory=Counter)
-    """The number of dropped lines by reason."""
     left_out: list[Omission] = field(default_factory=list)
     """Other omissions, such as unused sheets."""
     documents: list[dict[str, Any]] = field(default_factory=list)
@@ -53,15 +46,12 @@ class Report:
         self.error = self.error or HistoryError(problem, file=self.path, line=line, fix=fix)
 
     def check(self) -> None:
-        """Raise the recorded error, if there is one."""
         if self.error:
             raise self.error
 
 
 def list_omissions(*reports: Report) -> list[Omission]:
-    """Return the dropped lines of all reports by reason, and their other omissions."""
     dropped = sum((report.dropped for report in reports), Counter[str]())
-    # `ignored` marks lines that are dropped on purpose: the user chose so, or they only repeat the header.
     lines = [
         count_omission(
             count, "line", reason, remedy=_SKIP_LINES, ignored=reason in (IGNORED, REPEATED_HEADER)

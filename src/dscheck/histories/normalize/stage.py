@@ -1,4 +1,4 @@
-"""Select and chain the steps that turn a saved log into the clean input of a reader.
+"""Select and chain the conversions that turn a saved log into the clean input of a reader.
 
 For each file, `Stage` converts the text to UTF-8, unwraps Docker's entries, and drops the lines that the user
 wants ignored. It then detects the `Form` of the file from its first lines, and extracts the records:
@@ -8,12 +8,11 @@ wants ignored. It then detects the `Form` of the file from its first lines, and 
     client,op                        UNCHANGED: the table reader handles the rest
 
 The readers know nothing of this. Inside `Stage.activate`, every file that they open through
-`sources/files.py` passes these steps. The caller runs a reader there through `Stage.read`, which adds what
-the steps guessed or dropped to the history's *account*, the list of what the verdict depends on.
+`sources/files.py` is converted. The caller runs a reader there through `Stage.read`, which adds what was
+guessed or dropped to the account.
 
-A file may be opened several times, for example to detect its format and then to read it. Each time is a
-*pass*, with its own `Report` of guesses, dropped lines and the first error. A pass handles the file as a
-stream of byte *chunks*, and `head` is its beginning after the steps so far.
+A file may be opened several times, for example to detect its format and then to read it. Each such pass has
+its own `Report`.
 """
 
 from __future__ import annotations
@@ -54,22 +53,18 @@ _OBJECT_LINES: Final = re.compile(rb"\s*+(?:[{#].*\}[ \t\r]*+(?:\n\s*+|\Z)){1,3}
 
 
 class Form(Enum):
-    """The ways in which a file holds its records."""
-
     UNCHANGED = auto()
     """Binary, a table, a JSON or EDN document or a format with its own syntax: the reader gets all lines."""
     JSON_LINES = auto()
     """JSON objects, which may be among other text."""
     EDN_LINES = auto()
-    """The same with maps in EDN, the notation of Jepsen's histories."""
+    """The same with maps in EDN."""
     JEPSEN_LOG = auto()
     """Jepsen's text log, with the events among other messages."""
     LOGFMT = auto()
-    """Lines of `name=value` pairs."""
 
 
 def compile_ignore_lines(pattern: str | None) -> re.Pattern[str] | None:
-    """Compile the option `ignore_lines`. Raises WrongOption if it is not a regular expression."""
     try:
         return None if pattern is None else re.compile(pattern)
     except (re.error, TypeError, RecursionError, OverflowError) as error:
@@ -78,10 +73,7 @@ def compile_ignore_lines(pattern: str | None) -> re.Pattern[str] | None:
 
 
 class Stage:
-    """The normalisation of the files of one history. Raises WrongOption for an invalid option.
-
-    `user_roles` is the option `columns`: the headers or fields that the user has named.
-    """
+    """The normalisation of the files of one history. Raises WrongOption for an invalid option."""
 
     def __init__(self, user_roles: Mapping[str, str], encoding: str | None, ignore_lines: str | None) -> None:
         if encoding is not None:
@@ -97,12 +89,11 @@ class Stage:
 
     @contextmanager
     def activate(self) -> Iterator[None]:
-        """Normalise every file that is read inside the block."""
         with normalised_by(self._normalise):
             yield
 
     def skip(self, path: Path) -> None:
-        """Mark a file as normalised already, such as a copy of normalised text. It then passes no step."""
+        """Mark a file as normalised already, such as a copy of normalised text."""
         self._normalised.add(path)
 
     def read(self, paths: Sequence[Path], read: Callable[[], History]) -> History:
@@ -171,7 +162,6 @@ def _detect_form(head: bytes, path: Path, user_roles: Mapping[str, str]) -> Form
     """Return the form of a file from its first bytes. The cheap and certain tests come first."""
     if len(head) >= _HEAD_BYTES and b"\n" not in head.strip():  # one line may be the whole file
         return Form.UNCHANGED
-    # `recognises` returns a score, which is 0 if the file does not have that format.
     is_edn = bool(jepsen_edn.recognises(head, path))
     if is_edn or _JSON_START.match(head):
         first = head.lstrip().partition(b"\n")[0].rstrip()

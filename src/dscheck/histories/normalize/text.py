@@ -7,8 +7,7 @@ Unless the user names the encoding, `normalise_text` detects it:
 3. Otherwise it is UTF-8, or cp1252 if the first bytes beyond ASCII are not UTF-8.
 
 Invalid bytes are never replaced silently, since two different values could then become equal. They are
-recorded as an error by `report.refuse`, which does not raise it, and the conversion goes on so that the
-format can still be detected. A detected encoding other than UTF-8 is added to `report.guesses`.
+recorded as an error, and the conversion goes on so that the format can still be detected.
 """
 
 from __future__ import annotations
@@ -41,7 +40,6 @@ _FIX: Final = "name its encoding, as in {encoding=cp1250}, or save it as UTF-8"
 
 
 def check_encoding(encoding: str) -> None:
-    """Raise WrongOption unless Python has a text encoding of this name."""
     try:
         "a".encode(encoding).decode(encoding, "replace")
     except (LookupError, TypeError, ValueError):
@@ -50,7 +48,6 @@ def check_encoding(encoding: str) -> None:
 
 
 def is_binary(head: bytes) -> bool:
-    """Return whether a file that starts with these bytes is not text."""
     return bool(_BINARY.search(head, 0, _SAMPLE_BYTES)) and not _detect_encoding(head)
 
 
@@ -159,7 +156,6 @@ def _quote(chunk: bytes, offset: int) -> str:
 
 
 def _has_cr_line_ends(head: bytes) -> bool:
-    """Return whether the first line, and most of the others, end in CR alone."""
     if b"\r" not in head or not (first := _LINE_END.search(head)) or first[0].endswith(b"\n"):
         return False
     ends: list[bytes] = _LINE_END.findall(head)

@@ -49,7 +49,7 @@ MISSING: Final = _Missing()
 """The cell of a field that a row omits, as opposed to one that is empty or null."""
 
 _TYPES: Final = (_Missing, type(None), str, int, float, Decimal, bool, list, dict)
-"""The engine gives each cell a *kind*, a byte that is an index into this tuple (`sources/cells.rs`)."""
+"""The engine gives each cell a kind, a byte that is an index into this tuple (`sources/cells.rs`)."""
 _parse_json: Final = json.JSONDecoder(parse_float=parse_fraction).decode
 
 
@@ -77,15 +77,12 @@ class EncodedCells(Sequence[Any]):
         return iter(self._decoded)
 
     def take(self, indices: npt.NDArray[np.int32]) -> EncodedCells:
-        """Return the cells at some indices."""
         return EncodedCells(self.cells.take(indices.tobytes()))
 
     def list_types(self) -> set[type]:
-        """Return the types that occur."""
         return {cell_type for kind, cell_type in enumerate(_TYPES) if kind in self._kinds}
 
     def mark_type(self, cell_type: type) -> npt.NDArray[np.bool_]:
-        """Return a mask of the cells that have exactly this type."""
         kind = _TYPES.index(cell_type) if cell_type in _TYPES else len(_TYPES)  # no cell has that kind
         mask: npt.NDArray[np.bool_] = np.frombuffer(self._kinds, np.uint8) == kind
         return mask
@@ -113,7 +110,7 @@ class Column(Sequence[Any]):
             return cells
         cells = cells if isinstance(cells, list | tuple) else list(cells)
         is_exact = set(map(type, cells)) <= _EXACT_TYPES
-        if is_exact:  # the cells can be their own keys
+        if is_exact:
             keys = cells
             by_key = dict.fromkeys(keys)
             distinct = list(by_key)
@@ -145,12 +142,10 @@ class Column(Sequence[Any]):
 
     @classmethod
     def repeat(cls, cell: Any, count: int) -> Column:
-        """Return a column with the same cell in each of `count` rows."""
         return cls(np.zeros(count, np.int32), [cell] if count else [])
 
     @classmethod
     def concatenate(cls, parts: Iterable[Sequence[Any]]) -> Column:
-        """Return the rows of several columns, one after another."""
         parts = list(parts)
         if not any(isinstance(part, Column) for part in parts):
             return cls.of(chain.from_iterable(parts))
@@ -188,7 +183,6 @@ class Column(Sequence[Any]):
 
     @cached_property
     def first_rows(self) -> npt.NDArray[np.intp]:
-        """The first row of each distinct cell."""
         # codes are numbered by first occurrence, so their running maximum rises exactly at these rows
         return np.flatnonzero(np.diff(np.maximum.accumulate(self.codes), prepend=-1))
 
@@ -227,20 +221,17 @@ class Column(Sequence[Any]):
         return Column(renumbered[codes], self._take_distinct(used))
 
     def replace(self, rows: Mask, cell: Any) -> Column:
-        """Return a copy that has `cell` in the rows of a mask."""
         # `both` has the kept rows, and then one row with the new cell. Each row takes its cell from there.
         both = Column.concatenate([self.take(~rows), [cell]])
         index_among_kept = np.cumsum(~rows) - 1
         return both.take(np.where(rows, len(both) - 1, index_among_kept))
 
     def mark_type(self, cell_type: type) -> Mask:
-        """Return a mask of the rows whose cell has exactly this type."""
         if isinstance(self.distinct, EncodedCells):
             return self.distinct.mark_type(cell_type)[self.codes]
         return self.map(lambda cell: type(cell) is cell_type, np.bool_)
 
     def mark_missing(self) -> Mask:
-        """Return a mask of the rows whose cell is MISSING."""
         return self.mark_type(type(MISSING))
 
     def mark_empty(self) -> Mask:
@@ -294,7 +285,6 @@ class Column(Sequence[Any]):
 
 
 def transpose(records: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[Column]]:
-    """Return the names of the fields of some records, and a column for each."""
     names = list(dict.fromkeys(chain.from_iterable(records)))
     return names, [Column.of([record.get(name, MISSING) for record in records]) for name in names]
 

@@ -7,12 +7,7 @@
 become one table with two rows. Neither file has a column for the process, so a column "file name" is added
 for it, with the cells "ann" and "bob".
 
-The *role* of a column is what it means for an operation, such as process, function or key. The roles "call"
-and "transaction" are ids that link several rows, and "micro" is a list of a transaction's steps. All files
-must use the same header for each of the `_ESSENTIAL_ROLES`.
-
-A table is a `Rows`: its headers, its columns, the line number of each row, and a `Report` of what was guessed
-and dropped while its file was read.
+All files must use the same header for each of the `_ESSENTIAL_ROLES`.
 """
 
 from __future__ import annotations
@@ -46,14 +41,8 @@ _LIST_FILES: Final = "list only the files of one history"
 def concatenate(parts: Sequence[Rows], user_roles: Mapping[str, str]) -> tuple[Rows, dict[str, str]]:
     """Return one table, and `user_roles` with the added process column, if any.
 
-    Each line number of the table gets an offset, whose high bits identify the file.
-
-    Args:
-        parts: the table of each file.
-        user_roles: the option `columns`: the header that the user has named for some roles.
-
-    Raises:
-        HistoryError: the files do not fit together.
+    Each line number of the table gets an offset that identifies its file. Raises HistoryError if the files do
+    not fit together.
     """
     report = _merge_reports([part.report for part in parts])
     truncated_rows = sum(part.truncated_rows for part in parts)
@@ -106,7 +95,6 @@ def _merge_reports(reports: Sequence[Report]) -> Report:
 
 
 def _flatten(part: Rows, user_roles: Mapping[str, str]) -> Rows:
-    """Give each field of a nested object a column of its own, such as `request.key`."""
     flattened = list(flatten_columns(part.headers, part.columns, user_roles.values()))
     headers = [header.strip() for header, _ in flattened]
     if repeated := [header for header, count in Counter(headers).items() if count > 1 and header]:
@@ -116,8 +104,7 @@ def _flatten(part: Rows, user_roles: Mapping[str, str]) -> Rows:
 
 
 def _assign_headers(part: Rows, user_roles: Mapping[str, str]) -> dict[str, str]:
-    """Return the header of each role that the file has."""
-    # An empty name means that no column has the role. A name that this file lacks is dropped.
+    # A name that this file lacks is dropped.
     present = {role: name for role, name in user_roles.items() if not name or name in part.headers}
     return {role: part.headers[index] for role, index in assign_roles(part.headers, present).columns.items()}
 
@@ -150,7 +137,6 @@ def _name_files(paths: Sequence[Path]) -> list[str]:
 
 
 def _list_shared(tables: Sequence[Mapping[str, Column]], header: str) -> set[str]:
-    """Return the cells of a column that occur in several files."""
     columns = [table[header] for table in tables if header in table]
     counts = Counter(cell for column in columns for cell in set(map(str, column.distinct)))
     return {cell for cell, count in counts.items() if count > 1} - {"", "None", str(MISSING)}

@@ -2,11 +2,6 @@
 
 Unless the user names the table, it is the only one, or the only one whose columns are recognised as those of
 a history, such as `client` and `op`. The others are reported as left out.
-
-`user_roles` is the option `columns`, which maps a *role*, the meaning of a column, to that column's name. An
-example is `{"function": "verb"}`. It helps to recognise the table.
-
-The result is `Rows`: the headers, the columns, the number of each row, and a report of the choices made.
 """
 
 from __future__ import annotations
@@ -39,12 +34,11 @@ _TIMESTAMP_TYPE_PREFIX: Final = "TIMESTAMP"
 
 
 def is_sqlite(head: bytes) -> bool:
-    """Return whether a file begins like an SQLite database."""
     return head.startswith(b"SQLite format 3\0")
 
 
 def is_duckdb(head: bytes) -> bool:
-    """Return whether a file begins like a DuckDB database: with a checksum, and then the magic number."""
+    """A DuckDB file begins with a checksum, and then the magic number."""
     return head[8:12] == b"DUCK"
 
 
@@ -92,7 +86,6 @@ def _load_table(
             column += new_cells
     others = [other for other in schemas if other != name]
     remedy = f"choose the table with {format_option('table')}"
-    # If the user has named the table, the others are left out on purpose, which `ignored` records.
     unused = name_omission("table", others, remedy=remedy, ignored=bool(table))
     report = Report(path, guesses=[Guess("table", name, "--table")], left_out=[unused])
     return Rows(list(headers), list(map(Column.of, cells)), range(1, len(cells[0]) + 1), report)
@@ -101,7 +94,6 @@ def _load_table(
 def _choose_table(
     schemas: dict[str, dict[str, str]], user_roles: Mapping[str, str], table: str | None
 ) -> tuple[str, dict[str, str]]:
-    """Return the name and schema of the named table, or else of the only one that looks like a history."""
     if table is not None:
         if table not in schemas:
             raise WrongOption(f"there is no table {table!r}", fix=f"the tables are {', '.join(schemas)}")
@@ -118,5 +110,4 @@ def _choose_table(
 
 
 def _quote(name: str) -> str:
-    """Quote an SQL identifier."""
     return '"' + name.replace('"', '""') + '"'

@@ -2,7 +2,7 @@
 
     for line in read_lines(Path("run.csv.gz")): ...
 
-The content is decompressed, and then passed through a *normaliser*. By default that only converts the text to
+The content is decompressed, and then passed through a normaliser. By default that only converts the text to
 UTF-8. `reading.read` installs one that also removes log prefixes and other lines (`normalised_by`).
 """
 
@@ -27,7 +27,7 @@ Normaliser = Callable[[Path, Iterator[bytes]], Iterator[bytes]]
 
 
 def _normalise_text_only(path: Path, chunks: Iterator[bytes]) -> Iterator[bytes]:
-    report = Report(path)  # collects the problems of the text; `check` raises the error, if there is one
+    report = Report(path)
     yield from normalise_text(chunks, report)
     report.check()
 
@@ -37,7 +37,6 @@ _normaliser: Final = ContextVar[Normaliser]("normaliser", default=_normalise_tex
 
 @contextmanager
 def normalised_by(normaliser: Normaliser) -> Iterator[None]:
-    """Pass every file that is read inside the block through `normaliser`."""
     token = _normaliser.set(normaliser)
     try:
         yield
@@ -70,12 +69,10 @@ def read_head(path: Path, size: int = 1 << 16) -> bytes:
 
 
 def read_all(path: Path) -> bytes:
-    """Return the normalised content. Raises HistoryError if it cannot be read."""
     return b"".join(read_chunks(path))
 
 
 def read_text(path: Path) -> str:
-    """Return the normalised content as text. Raises HistoryError if it is binary."""
     return _decode(read_all(path), path)
 
 

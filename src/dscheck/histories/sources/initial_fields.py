@@ -7,12 +7,6 @@ A read of 100 that no operation wrote looks like a violation, but here it is not
 `initial` is taken as the initial value. In the second, the reader cannot know what `accounts` means. But it
 contains a value that was read and never written, so a violation on that key becomes undecided. A field with a
 name such as `start_balance` has that effect on all keys.
-
-That effect comes from an `Alternative`, another possible reading of the input. Here it says that anything may
-have happened on its keys, or on all keys if they are None. Its `remedy` is the advice to the user.
-
-A `History` has its operations in columns. Keys and values are integer *codes* there, which `history.values`
-decodes. `history.micro` has the reads and writes within transactions, in the same form.
 """
 
 from __future__ import annotations
@@ -52,7 +46,7 @@ def with_initial_fields(
     if not fields:
         return history
     initial = documents[0].get(INITIAL)
-    # All files must have the same initial value. The report lists it as a guess.
+    # All files must have the same initial value.
     if type(initial) is int and fields.count((INITIAL, initial)) == len(documents):
         history = history.with_initial(initial)
         history = with_account(history, guesses=[Guess(INITIAL, json.dumps(initial))])

@@ -25,8 +25,6 @@ _SEPARATORS: Final = re.compile(r"[\s,]*")
 
 
 class Objects(NamedTuple):
-    """The objects in a file, and the line on which each begins."""
-
     objects: list[Object]
     lines: list[int]
     is_truncated: bool = False
@@ -59,7 +57,6 @@ def read_objects(path: Path, *, truncated: bool = False) -> Objects:
         is_last = not text[error.pos :].partition("\n")[2].strip()
         if truncated and is_last:
             return Objects(parsed, lines, is_truncated=True)
-        # An option in braces is later rewritten as a flag or as a keyword, according to the caller.
         fix = "repair it or, if it is no operation, skip such lines with {ignore_lines=REGEX}"
         if is_last:
             fix = "if the file was truncated, read it with {truncated=True}"
@@ -78,7 +75,6 @@ def parse_first_objects(head: bytes) -> Iterator[Object]:
 
 
 def _parse_objects(text: str) -> Iterator[tuple[Object, int]]:
-    """Yield each object with its offset. Raises ValueError for anything else."""
     offset = _skip_separators(text, 0)
     is_list = text.startswith("[", offset)
     if is_list:
@@ -109,6 +105,5 @@ def _has_lone_surrogate(item: Object) -> bool:
 
 
 def _skip_separators(text: str, offset: int) -> int:
-    """Return the offset after any whitespace and commas."""
     match = _SEPARATORS.match(text, offset)
     return match.end() if match else offset

@@ -16,9 +16,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 _MAX_DEPTH: Final = 8
-"""The number of nested objects that `list_record_paths` descends into."""
 _SAMPLE_ITEMS: Final = 100
-"""The number of values that `list_record_paths` examines at each path."""
 
 
 def find_items(value: Any, path: str) -> tuple[list[Any], int]:

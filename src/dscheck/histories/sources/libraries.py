@@ -13,7 +13,6 @@ BATCH_ROWS: Final = 1 << 16
 
 
 def import_optional(module: str, format: str, path: Path) -> Any:
-    """Import the module that reads a format. Raises HistoryError if it is not installed."""
     try:
         return import_module(module)
     except ImportError:

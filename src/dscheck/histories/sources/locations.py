@@ -1,7 +1,7 @@
 """Line numbers in a history of several files.
 
 The readers know only one line number for each operation. So while several files are read, each line number is
-*packed*: it has the number of its file in the high bits. Files are numbered from 1, so that a packed line
+packed: it has the number of its file in the high bits. Files are numbered from 1, so that a packed line
 always differs from a plain one.
 
 >>> packed = get_line_offset(1) + 7  # line 7 of the second file
@@ -43,11 +43,7 @@ def find_common_folder(paths: Sequence[Path]) -> Path:
 
 
 def unpack_lines(history: History, paths: Sequence[Path]) -> History:
-    """Split the packed lines into the columns `file` (an index into `files`) and `line`.
-
-    Packed lines are also replaced in the history's texts: its warnings, and the reasons why parts of the
-    input were left out.
-    """
+    """Split the packed lines into the columns `file` and `line`, and unpack those in messages."""
     names = _name_files(paths)
     numbers, lines = np.divmod(history.line, _LINES_PER_FILE)
     left_out = tuple(
@@ -58,8 +54,6 @@ def unpack_lines(history: History, paths: Sequence[Path]) -> History:
     if "warnings" in hints:
         hints["warnings"] = [_unpack_text(warning, names) for warning in hints["warnings"]]
     return replace(
-        # A history may carry a function that reads the same files again as a versioned store. The lines of
-        # that result need unpacking too.
         change_versioned(history, partial(unpack_lines, paths=paths)),
         line=lines,
         file=(numbers - 1).astype(np.int32),

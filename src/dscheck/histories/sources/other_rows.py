@@ -7,8 +7,6 @@ dropping it could change the verdict. If the table has the row `ann,put,x,1`, th
     an          its first cell is that of a data row, or the beginning of one
     a,b,c       at least three cells are filled, and at most one is missing
     1042        each cell is one word with a digit
-
-`headers` are the names of the columns, and `user_roles` is the option `columns`.
 """
 
 from __future__ import annotations
@@ -34,8 +32,6 @@ _BARE_VALUE: Final = re.compile(r"\S*\d\S*")
 
 @dataclass(slots=True)
 class ClassifiedRows:
-    """The rows below a header: data, the header again, and others."""
-
     cells: list[list[str]] = field(default_factory=list)
     lines: list[int] = field(default_factory=list)
     repeated_headers: int = 0
@@ -104,8 +100,7 @@ def drop_other_rows(
         if not filled or DECLARATION.fullmatch(",".join(row)):
             continue
         is_fragment = detector.is_fragment(row, filled, is_title=number in title_lines)
-        # `refuse` and `refuse_line` only record an error, which `check` raises. `drop_other_line` counts the
-        # row, and also records an error if its text resembles an operation, such as `put(7)`.
+        # `refuse` and `refuse_line` only record an error, which `check` raises.
         if is_fragment and len(row) != len(headers):
             problem = f"the row has {plural(len(row), 'cell')}, but the header has {len(headers):,}"
             report.refuse(problem, line=number, fix=IGNORE_FIX)
@@ -130,7 +125,6 @@ class _FragmentDetector:
         }
 
     def is_fragment(self, row: Sequence[str], filled: Sequence[str], *, is_title: bool) -> bool:
-        """Test a row. `filled` are those of its cells that are not blank."""
         if COMMENT.match(row[0]):
             return False
         has_words = len(filled) > 1 and any(  # bob,put

@@ -48,7 +48,6 @@ def _encode(pyarrow: Any, cells: Any) -> Column:
 
 
 def _convert_timestamps(pyarrow: Any, column: Any) -> Any:
-    """Convert a timestamp column to nanoseconds, and leave other columns unchanged."""
     if pyarrow.types.is_timestamp(column.type):
         return column.cast(pyarrow.timestamp("ns", column.type.tz)).cast(pyarrow.int64())
     return column

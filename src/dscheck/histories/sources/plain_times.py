@@ -64,10 +64,7 @@ class PlainTimes:
 
 
 def parse_plain_times(distinct: Cells, codes: npt.NDArray[np.int32]) -> PlainTimes | None:
-    """Return the times of the rows of a column, or None if they are not all plain and of one kind.
-
-    `distinct` has the column's distinct cells, and `codes` has the index of each row's cell among them.
-    """
+    """Return the times of the rows of a column, or None if they are not all plain and of one kind."""
     parsed = distinct.times()
     if parsed is None:
         return None
@@ -77,7 +74,6 @@ def parse_plain_times(distinct: Cells, codes: npt.NDArray[np.int32]) -> PlainTim
     is_empty, digit_counts, decimals, has_zone = np.frombuffer(forms, np.uint8).reshape(-1, 4).T
     integer_digits = frozenset(np.flatnonzero(np.bincount(digit_counts[is_empty == 0])).tolist())
     has_dates = 0 in integer_digits
-    # Dates and numbers are mixed.
     if has_dates and len(integer_digits) > 1:
         return None
     most_decimals = int(decimals.max(initial=0))

@@ -1,8 +1,6 @@
 """Open a file, decompress it, and enforce the limits on its size. Every reader gets its bytes from here.
 
-The *stored* bytes are the input as it is, before decompression. The limits apply to the decompressed content
-and to the length of a line. A `SizeMeter` counts the chunks, and raises HistoryError at either limit. A
-*stream* is a pipe, standard input or the like, which can be read only once.
+The limits apply to the decompressed content and to the length of a line.
 """
 
 from __future__ import annotations
@@ -76,7 +74,6 @@ def is_stream(path: Path) -> bool:
 
 @contextmanager
 def convert_read_errors(path: Path) -> Iterator[None]:
-    """Turn errors of reading into HistoryError."""
     try:
         yield
     except OSError as error:
@@ -88,8 +85,6 @@ def _open_buffered(path: Path) -> BufferedReader:
 
 
 class _Source:
-    """The raw bytes of a file or stream, counted as they are read."""
-
     def __init__(self, stored: BufferedReader, path: Path) -> None:
         self._stored, self._path = stored, path
         self._ahead = BytesIO(stored.read(MAGIC_BYTES))
@@ -110,7 +105,6 @@ class _Source:
         return chunk
 
     def read_chunks(self, size: int, meter: SizeMeter) -> Iterator[bytes]:
-        """Yield decompressed chunks, checking each against the size limits."""
         plain = iter(partial(self.read, size), b"")
         for chunk in decompress(self, self.compression, size, self._path) if self.compression else plain:
             meter.add(chunk, self._count)
@@ -136,13 +130,11 @@ def _prepare_scan(source: _Source, path: Path, limits: SizeLimits) -> _Scan | No
 
 
 def _scan(stored: BufferedReader, path: Path, limits: SizeLimits) -> None:
-    """Read to the end, discarding the data. Raises HistoryError at a size limit."""
     for _ in _Source(stored, path).read_chunks(CHUNK_BYTES, SizeMeter(path, limits)):
         pass
 
 
 def _scan_start(start: bytes, path: Path, limits: SizeLimits) -> None:
-    """Scan the first bytes of a compressed stream."""
     with suppress(TruncatedStreamError):  # the rest of the stream is not buffered
         _scan(BufferedReader(cast("RawIOBase", BytesIO(start))), path, limits)
 

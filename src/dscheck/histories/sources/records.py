@@ -8,13 +8,11 @@ A record is usually a dict. `RecordReader` detects from the first lines how the 
     logfmt   op=get key=1                  {"text": "op=get key=1", "op": "get", "key": "1"}
     text     get of key 1                  {"text": "get of key 1"}
 
-`read` yields each record with its number, as a `Record`. Before the format is detected, the file is
-decompressed and decoded, the JSON in which Docker wraps each line is removed, and the lines that match
-`ignore_lines` are made blank. A `Report` collects what these steps guess and drop, and `account` returns
-that. The text passes through them as *chunks* of bytes; the *head* is a copy of its start.
+Before the format is detected, the file is decompressed and decoded, the JSON in which Docker wraps each line
+is removed, and the lines that match `ignore_lines` are made blank.
 
-`follow` extends the class, and overrides some of its steps. That is why some methods here have parameters
-that they do not use. In the advice of an error, braces such as `{table=}` mark the name of an option.
+`follow` extends the class, and overrides some of its methods. That is why some have parameters that they do
+not use.
 """
 
 from __future__ import annotations
@@ -66,8 +64,6 @@ _OPEN_OBJECT: Final = re.compile(rb'\s*+\{\s*+"[^\n]*[{\[,][ \t\r]*+\n')
 
 
 class ReadOptions(NamedTuple):
-    """The options of reading records."""
-
     encoding: str | None = None
     ignore_lines: re.Pattern[str] | None = None
     truncated: bool = False
@@ -159,8 +155,7 @@ class RecordReader:
         return self._parse(head)
 
     def _split(self, block: bytes) -> Iterable[str]:
-        """Return the lines of a block, and count them."""
-        self._report.check()  # raises an error that an earlier step, such as decoding, has recorded
+        self._report.check()  # raises an error that an earlier conversion, such as decoding, has recorded
         count = block.count(b"\n")
         if not block.endswith(b"\n"):
             count += 1
@@ -170,7 +165,6 @@ class RecordReader:
         return lines if len(lines) == count else StringIO(text, newline="\n")
 
     def _parse(self, head: bytes) -> Iterator[Record]:
-        """Detect the format of a text from its first lines, and return its records."""
         self.format = "json"
         if _ARRAY.match(head):
             records = self._parse_document("".join(self._lines))
@@ -200,7 +194,6 @@ class RecordReader:
         return self._parse_other_lines(lines, "logfmt" if 2 * logfmt_count > len(sample) else "text")
 
     def _parse_other_lines(self, lines: Iterator[str], guess: str) -> Iterator[Record]:
-        """Return the records of a file whose first lines have no JSON."""
         self._report.guesses.append(Guess("lines", guess))
         return self._parse_text(lines, guess)
 
@@ -213,7 +206,6 @@ class RecordReader:
         return ((number, {"text": text, **parse_pairs(text)}) for number, text in texts)
 
     def _find_header(self, start: Sequence[str]) -> Header | None:
-        """Return the header if the file is a table, by its suffix or else by its first lines."""
         if self._has_table_suffix():
             return find_header(start, {}) or take_first_line(start)
         return detect_header(start)
@@ -260,7 +252,6 @@ class RecordReader:
             yield number, self._add_prefix(record, prefix, line) if prefix else record
 
     def _add_prefix(self, record: dict[str, Any], prefix: str, line: str) -> dict[str, Any]:
-        """Return the record of a line with text before its JSON object."""
         if self._options.for_history:
             record.setdefault("prefix", prefix)
         return record
@@ -295,19 +286,16 @@ class RecordReader:
             raise HistoryError(f"the file is not valid JSON ({problem})", line=line) from None
 
     def _select(self, values: Iterator[Record]) -> Iterator[Record]:
-        """Return the records at the path of the option `records`."""
         return values if self._options.records is None else self._iter_items(values, self._options.records)
 
     def _iter_items(self, values: Iterator[Record], path: str) -> Iterator[Record]:
-        """Yield the items at `path` in each value. Raises HistoryError if no value has that path."""
         first_value: Any = None
         is_found, number, count = False, 0, 0
         for line, value in values:
             count += 1
             if count == 1:
                 first_value = value
-            # `lacking` counts the values along the path that do not have its next field. If there are no
-            # items and nothing is lacking, the path exists and its list is empty.
+            # If there are no items and nothing is lacking, the path exists and its list is empty.
             items, lacking = find_items(value, path)
             is_found = is_found or bool(items) or not lacking
             if lacking:

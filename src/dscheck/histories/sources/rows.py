@@ -8,7 +8,7 @@
 
 Cells are separated by commas, semicolons or tabs with CSV's quoting, or by bars as in the output of psql and
 MySQL and in Markdown. The engine splits ordinary CSV. If it gives up, Python reads the file, and reports any
-error. `user_roles` is the option `columns`, such as `{"process": "who"}`, which helps to find the header.
+error.
 """
 
 from __future__ import annotations
@@ -51,13 +51,11 @@ class Rows:
     columns: Sequence[Column]
     lines: Sequence[int]
     report: Report
-    """What was guessed and dropped while the file was read."""
     truncated_rows: int = 0
     """The number of incomplete last rows that were dropped."""
 
 
 def load_text_table(path: Path, user_roles: Mapping[str, str]) -> Rows:
-    """Return the cells of a file. Raises HistoryError if it is malformed."""
     csv.field_size_limit(_MAX_CELL_LENGTH)
     lines = read_lines(path)
     start = list(islice(lines, MAX_TITLE_LINES))
@@ -83,7 +81,6 @@ def collect_rows(
     user_roles: Mapping[str, str],
     report: Report,
 ) -> Rows:
-    """Separate the data from repeated headers, comments and footers. Raises HistoryError for damaged rows."""
     classified = classify_rows(headers, rows, user_roles)
     columns = list(zip(*classified.cells, strict=True)) or [() for _ in headers]
     table = Rows(headers, list(map(Column.of, columns)), classified.lines, report)
@@ -92,7 +89,6 @@ def collect_rows(
 
 
 def split_rows(lines: Iterator[str], header: Header) -> Iterator[Row]:
-    """Yield the rows below the header, given all lines of a table. Raises HistoryError for invalid CSV."""
     csv.field_size_limit(_MAX_CELL_LENGTH)
     header_line = next(islice(lines, header.offset, None), "")
     split = _split_at_bars if header.separator in BARS else _split_csv
@@ -149,8 +145,6 @@ def _split_in_engine(
 
 
 class Split(NamedTuple):
-    """The columns of a file, as the engine has split them."""
-
     names: list[str]
     """The names of the fields, if the file is JSON."""
     columns: list[Column]

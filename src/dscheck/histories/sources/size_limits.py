@@ -1,9 +1,7 @@
 """Limits on the line length and the decompressed size of history files.
 
 A few megabytes of gzip can expand to gigabytes, and a reader buffers a whole line. With these limits such a
-file gets an error message before it exhausts the memory. `size_limits` sets them for a `with` block. The
-code that reads a file passes every chunk to a `SizeMeter`. A file's *stored* size is its size before
-decompression. In the advice of an error, `{max_size=}` is a placeholder for the name of that option.
+file gets an error message before it exhausts the memory.
 """
 
 from __future__ import annotations
@@ -39,11 +37,9 @@ class SizeLimits(NamedTuple):
         return self.max_line or MAX_LINE
 
     def size(self, stored: int) -> int:
-        """Return the maximum decompressed size for `stored` bytes."""
         return self.max_size or max(ALWAYS_ALLOWED_BYTES, MAX_RATIO * stored)
 
     def check_size(self, path: Path, decompressed: int, stored: int) -> None:
-        """Raise HistoryError if `stored` bytes of a file decompress to too many."""
         if decompressed > (limit := self.size(stored)):
             problem = f"the content exceeds the limit of {format_size(limit)}"
             if self.max_size is None:
@@ -81,11 +77,9 @@ class SizeMeter:
     def __init__(self, path: Path, limits: SizeLimits) -> None:
         self._path, self._limits = path, limits
         self._stored = 0
-        """Bytes of the file as it is stored, so far."""
         self._line_start = 0
         """The decompressed offset at which the current line begins."""
         self.size = 0
-        """Decompressed bytes so far."""
 
     def add(self, chunk: bytes, stored: int) -> None:
         """Count the next chunk, after `stored` bytes of the file. Raises HistoryError at a limit."""

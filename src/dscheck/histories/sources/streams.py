@@ -75,6 +75,6 @@ def _copy(stream: Path, copy: Path) -> None:
     with convert_read_errors(name), copy.open("wb") as output, ExitStack() as stack:
         stored = sys.stdin.buffer if stream == STANDARD_INPUT else stack.enter_context(stream.open("rb"))
         for chunk in iter(partial(stored.read, CHUNK_BYTES), b""):
-            # The second argument is the number of stored bytes so far. Nothing is decompressed here.
+            # Nothing is decompressed here, so the stored size is that of the chunks.
             meter.add(chunk, meter.size + len(chunk))
             output.write(chunk)

@@ -1,9 +1,7 @@
 """Find the line of a text table that names its columns. Titles and comments may precede it.
 
-The header is recognised by the *roles* of its names: `client` names the process, `op` the function, and so
-on. The role `micro` is a column with the steps of a transaction, and `event` is one that distinguishes calls
-from returns. `user_roles` is the option `columns`, in which the user names the columns of some roles, as in
-`{"process": "who"}`. An empty name there means that no column has the role.
+The header is recognised by the column roles of its names: `client` names the process, `op` the function, and
+so on.
 """
 
 from __future__ import annotations
@@ -29,8 +27,6 @@ Without `user_roles`, a line that lacks such a name is no header. This is much f
 
 
 class Header(NamedTuple):
-    """The header of a table in text."""
-
     offset: int
     """The number of lines before it."""
     separator: str
@@ -91,6 +87,5 @@ def is_header(names: Sequence[str], user_roles: Mapping[str, str]) -> bool:
 
 
 def take_first_line(lines: Sequence[str]) -> Header:
-    """Return the first line that is not blank as the header."""
     first = next((index for index, line in enumerate(lines) if line.strip()), 0)
     return Header(first, ",", split_header("".join(lines[first : first + 1]), ","), is_certain=False)

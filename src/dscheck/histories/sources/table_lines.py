@@ -18,7 +18,6 @@ _UNESCAPED_BAR: Final = re.compile(r"(?<!\\)\|")
 
 
 def is_decoration(line: str) -> bool:
-    """Return whether a line is a rule, or names the separator."""
     return bool(DECLARATION.fullmatch(line) or RULE.fullmatch(line))
 
 

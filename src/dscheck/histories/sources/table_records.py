@@ -6,11 +6,7 @@ r"""Yield the rows of a table as dicts, for a user's mapping, whatever its colum
 
 Each dict comes with its line, and lacks the empty cells. There is one `iter_...` function for each kind of
 table: a loaded binary file, delimited text, a log in W3C's extended format as above, and columns of fixed
-width. `records.RecordReader` chooses among them.
-
-A *mapping* is a function of the user's that turns each dict into operations. A *title* is a line of text
-above the header, and a *decoration* is a line that only draws a rule or names the separator. `header.offset`
-is the number of lines above the header. Lines that are dropped are counted in the `Report`, by reason.
+width.
 """
 
 from __future__ import annotations
@@ -61,7 +57,6 @@ def load_binary_table(path: Path, head: bytes, table: str | None) -> Rows | None
 
 
 def iter_loaded_records(rows: Rows) -> Iterator[Record]:
-    """Yield the cells of each row by header, without the empty ones."""
     names = _name_columns(rows.headers)
     for line, cells in zip(rows.lines, zip(*rows.columns, strict=True), strict=True):
         pairs = zip(names, cells, strict=True)
@@ -71,13 +66,12 @@ def iter_loaded_records(rows: Rows) -> Iterator[Record]:
 def detect_header(lines: Sequence[str]) -> Header | None:
     """Return the header if these first lines of a file are a table, and None for other text.
 
-    `find_header` proposes a line. It `is_certain` if its names are those of a history, such as `client` and
-    `op`; otherwise it is merely the first line with several cells. Most rows must have its width. Then:
+    Most rows must have the width of the line that `find_header` proposes. Then:
 
     * The line looks like data if a name recurs in its own column, or is no plausible name. It must then be
       certain, and have no `=`, which would suggest a line of `name=value` pairs.
     * Any other line is accepted if it is certain, if a name without digits stands above cells with digits, or
-      if there is a decoration above it or directly below it.
+      if there is a rule or a line that names the separator above it or directly below it.
     """
     header = find_header(lines, {})
     if header is None:
@@ -151,7 +145,6 @@ _RULE: Final = re.compile(r"-++(?: ++-++)++\s*+")
 
 
 def is_w3c_log(start: Sequence[str]) -> bool:
-    """Return whether a file begins with directives (lines with `#`), of which one names the fields."""
     first = next((line for line in start if line.startswith(_FIELDS) or not line.startswith("#")), "")
     return first.startswith(_FIELDS)
 
@@ -190,7 +183,6 @@ def has_fixed_widths(start: Sequence[str]) -> bool:
 
 
 def iter_fixed_width_records(lines: Iterable[str], report: Report) -> Iterator[Record]:
-    """Yield the non-empty cells of each row by header. Raises HistoryError for a row that is not aligned."""
     rows = ((number, line.rstrip()) for number, line in enumerate(lines, 1) if line.strip())
     (_, header), (_, rule) = islice(rows, 2)
     starts = _find_starts(rule)

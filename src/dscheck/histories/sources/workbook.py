@@ -6,10 +6,6 @@
   nanoseconds. That could reorder operations.
 - A formula in a used column has no stored value. It would look like an empty cell.
 - The cells are so far apart that openpyxl, which fills every gap, would take very long.
-
-`user_roles` is the option `columns`, such as `{"function": "verb"}`. It helps to recognise the header.
-A column is *used* if it has a *role*, such as the function or the key, by that option or by its header. A
-`Row` is a row's number with its cells. The `Report` collects what was guessed or left out, for the user.
 """
 
 from __future__ import annotations
@@ -88,7 +84,6 @@ def load_sheet(path: Path, user_roles: Mapping[str, str], table: str | None) -> 
 
 
 def _find_header_row(rows: list[Row], user_roles: Mapping[str, str]) -> int | None:
-    """Return the index of the first row that names a history's columns, or else that has several cells."""
     fallback = next((index for index, (_, cells) in enumerate(rows) if sum(map(bool, cells)) > 1), None)
     return next((index for index, (_, cells) in enumerate(rows) if is_header(cells, user_roles)), fallback)
 
@@ -104,8 +99,6 @@ def _check_shape(archive: ZipFile, path: Path) -> None:
 
 
 class _ShapeChecker:
-    """Checks the nesting and the cell positions in one XML file of a workbook."""
-
     def __init__(self, path: Path, member: str) -> None:
         self._path, self._member = path, member
         self._depth = self._column = self._cells = self._gaps = 0
@@ -181,7 +174,6 @@ def _choose_sheet(workbook: Any, names: list[str], user_roles: Mapping[str, str]
 
 
 def _iter_rows(sheet: Any) -> Iterator[Row]:
-    """Yield the rows that have cells, without the empty cells at their end."""
     sheet.reset_dimensions()  # some writers declare them wrongly
     for number, values in enumerate(sheet.iter_rows(values_only=True), 1):
         cells = list(map(_format_cell, values))
@@ -202,7 +194,6 @@ def _format_cell(value: Any) -> str:
 
 
 def _check_cells(rows: Rows, formulas: Any, user_roles: Mapping[str, str]) -> None:
-    """Raise HistoryError for a rounded number, or a formula without a value, in a column that is used."""
     empty: dict[int, list[int]] = {}  # for each line, its empty columns
     for index in assign_roles(rows.headers, user_roles).columns.values():
         for line, cell in zip(rows.lines, rows.columns[index], strict=True):

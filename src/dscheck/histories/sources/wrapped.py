@@ -7,12 +7,7 @@ the fields in `ops` are. So `unwrap_rows` returns that list as a table of two ro
 out.
 
 If the operations are in several lists, or are JSON inside a text cell, it raises an error that recommends a
-mapping: a user's function that finds them.
-
-The *role* of a column is what it means for an operation, such as process or function. `user_roles` is the
-option `columns`, in which the user names the headers of some roles. `is_header` says whether some names have
-enough roles for a history. A *path*, such as `run.ops`, names a nested field, and `flatten_columns` makes a
-column of each such field. A `Report` collects what the reader has guessed and left out.
+mapping.
 """
 
 from __future__ import annotations
@@ -54,11 +49,10 @@ def unwrap_rows(rows: Rows, user_roles: Mapping[str, str]) -> Rows:
     headers = [name for name, _ in columns]
     if is_header(headers, user_roles):
         return rows
-    # With a column for the function, or for a transaction's steps (`micro`), the rows are probably the
-    # operations themselves. A later stage then reports which columns they lack.
+    # With a column for the function or for micro-operations, the rows are probably the operations themselves.
+    # A later stage then reports which columns they lack.
     has_function = bool(_list_roles(headers, user_roles) & {"function", "micro"})
     records = [dict(zip(rows.headers, cells, strict=True)) for cells in zip(*sample, strict=True)]
-    # The lists inside the rows whose items look like operations.
     paths = [
         path for path in list_record_paths(records) if _is_history(find_items(records, path)[0], user_roles)
     ]
@@ -147,5 +141,4 @@ def _check_total(fields: Mapping[str, Any], path: str, count: int, report: Repor
 
 
 def _may_be_operations(value: Any) -> bool:
-    """Return whether a value is a list of objects with at least two fields that operations have."""
     return type(value) is list and len(_list_roles(_list_headers(value, {}), {}) & _OPERATION_ROLES) > 1

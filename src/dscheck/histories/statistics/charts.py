@@ -1,8 +1,7 @@
 """Render time-series and bar charts as SVG. The colours are in page.css.
 
-The time of a history is divided into equal *slices*, and a series has one value for each. To draw it, create
-a `Chart` with a vertical `Scale`, add lines, areas or columns, and call `render`. The parameter `style` is a
-CSS class. As usual in SVG, y grows downwards:
+To draw a series, create a `Chart` with a vertical `Scale`, add lines, areas or columns, and call `render`.
+The parameter `style` is a CSS class. As usual in SVG, y grows downwards:
 
 >>> scale = Scale(minimum=0, maximum=10, begin=200, end=0)
 >>> scale(2.5), scale.ticks()
@@ -74,7 +73,6 @@ def fit_log_scale(values: Iterable[float | None]) -> Scale:
 
 
 def _round_step(step: float) -> float:
-    """Round up to 1, 2 or 5 times a power of ten."""
     power = 10.0 ** math.floor(math.log10(step))
     return next(factor * power for factor in (1, 2, 5, 10) if factor * power >= step * (1 - 1e-9))
 
@@ -90,7 +88,6 @@ class Chart:
     slices: int
     y: Scale
     parts: list[str] = field(default_factory=list)
-    """The SVG elements that were added."""
 
     @property
     def x(self) -> Scale:
@@ -118,14 +115,12 @@ class Chart:
             self.parts.append(f'<path class="{style}" d="{_format_path(corners)}Z"/>')
 
     def add_line(self, values: Points, style: str) -> None:
-        """Add a line, with gaps where values are missing."""
         for run in _find_runs(values):
             self.parts.append(
                 f'<path class="line {style}" d="{_format_path(self._to_coordinates(run, values))}"/>'
             )
 
     def add_columns(self, values: Sequence[float], below: Sequence[float] | None, style: str) -> None:
-        """Add one column per slice, stacked on `below`."""
         edges = [self.x(index * self.seconds / self.slices) for index in range(self.slices + 1)]
         baseline = below or [0.0] * self.slices
         # All columns form one polygon: along their tops from left to right, and back along their bottoms.
@@ -140,7 +135,6 @@ class Chart:
         self.parts.append(f'<path class="{style}" d="{_format_path(tops + bottoms[::-1])}Z"/>')
 
     def render(self, format_value: TickFormatter, format_time: TickFormatter) -> str:
-        """Return the SVG element."""
         return (
             f'<svg class="chart" viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{escape(self.label)}" '
             f'data-left="{_LEFT}" data-right="{WIDTH - _RIGHT}">'
@@ -171,7 +165,6 @@ class Chart:
 
 
 def _find_runs(values: Points) -> Iterator[range]:
-    """Yield the maximal index ranges without missing values."""
     begin = None
     for index, value in enumerate([*values, None]):
         if value is not None and begin is None:

@@ -27,8 +27,6 @@ class Latency:
 
 @dataclass(frozen=True, slots=True)
 class FunctionMeasures:
-    """The outcome counts and the latency of one function."""
-
     name: str
     ok: int
     fail: int
@@ -76,7 +74,7 @@ class LittlesLaw:
 
 @dataclass(frozen=True, slots=True)
 class KeyLoad:
-    """The accesses to one key: operations, or the single reads and writes within transactions."""
+    """The accesses to one key: operations, or micro-operations."""
 
     key: str
     reads: int
@@ -131,15 +129,13 @@ class Period:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Statistics:
-    """All statistics of a history."""
-
     name: str
     format: str
     operations: int
     processes: int
     functions: tuple[FunctionMeasures, ...]
     micro_operations: tuple[tuple[str, int], ...] = ()
-    """For each kind of step of a transaction, such as "r", how many there are."""
+    """The count of each kind of micro-operation, such as "r"."""
     span: float | None = None
     """The time from the first invocation to the last event. None if there are no times."""
     throughput: float | None = None

@@ -2,18 +2,6 @@
 
 What can be measured depends on the format. Counts and the load per key need nothing more than the operations.
 Concurrency needs the real-time order of the events. Latency and throughput need their times.
-
-A `History` has an array for each field, with one entry for each operation. The fields used here are:
-
-    function                   an index into the names in `functions`
-    key                        an integer *code*, which `values` decodes; NIL if there is no key
-    outcome                    OK, FAIL, or INFO if it is unknown
-    invoked, returned          *positions* in the order of all invocations and returns
-    invoke_time, return_time   nanoseconds; None in a history without times
-
-An operation without a return has NEVER for it, and is *pending* until the end. `history.micro` has the
-*micro-operations*, which are the steps of all transactions, and `history.events` has the faults. A `Timeline`
-has the times in the order of invocation, in nanoseconds since the first one.
 """
 
 from __future__ import annotations
@@ -47,7 +35,6 @@ from dscheck.specifications.functions import Effect
 from dscheck.specifications.meanings import meanings
 
 TOP_KEY_COUNT: Final = 15
-"""The number of keys that are listed individually."""
 
 
 def measure(history: History) -> Statistics:
@@ -88,7 +75,6 @@ def measure(history: History) -> Statistics:
 
 def _measure_functions(history: History, *, timed: bool) -> tuple[FunctionMeasures, ...]:
     width = max(OK, FAIL, INFO) + 1
-    # count each (function, outcome) pair in one pass
     pairs = history.function.astype(np.int64) * width + history.outcome
     counts = np.bincount(pairs, minlength=len(history.functions) * width).reshape(-1, width)
     measures = []
@@ -116,12 +102,6 @@ def _count_micro_kinds(history: History) -> tuple[tuple[str, int], ...]:
 
 
 def _measure_littles_law(timeline: Timeline) -> LittlesLaw:
-    """Measure both sides of Little's law, L = lambda W.
-
-    L is the mean number of pending operations, lambda the invocations per second, and W the mean latency of
-    the operations that returned. The sides differ because of the operations that never returned. The last
-    field of the result is that difference.
-    """
     span = timeline.end / 1e9
     durations = (timeline.returned - timeline.invoked) / 1e9
     returned = durations[timeline.is_completed]
@@ -151,7 +131,6 @@ def _measure_event_periods(history: History, timeline: Timeline) -> tuple[Period
 
 
 def _measure_load(history: History) -> Load | None:
-    """Count the operations (micro-operations, for transactions) per key. Return None if there are no keys."""
     keys, is_read = _list_accesses(history)
     if not len(keys):
         return None
@@ -182,7 +161,6 @@ def _list_accesses(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray
 def _count_by_key(
     keys: npt.NDArray[np.int64], is_read: npt.NDArray[np.bool_]
 ) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], npt.NDArray[np.int64]]:
-    """Return the distinct keys, with the number of accesses and the number of reads of each."""
     low, high = int(keys.min()), int(keys.max())
     if high - low <= 4 * len(keys) + 1024:  # the codes are dense, so counting is faster than sorting
         counts = np.bincount(keys - low)
@@ -194,7 +172,6 @@ def _count_by_key(
 
 
 def _compute_gini(counts: npt.NDArray[np.int64]) -> float:
-    """Return the Gini coefficient: half the mean absolute difference of the counts, divided by their mean."""
     ordered = np.sort(counts).astype(np.float64)
     ranks = np.arange(1, len(ordered) + 1)
     return float(

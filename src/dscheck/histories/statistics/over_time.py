@@ -1,7 +1,7 @@
-"""Measure concurrency, throughput and latency, overall and in each of some equal *slices* of time.
+"""Measure concurrency, throughput and latency, overall and in each slice of time.
 
-An operation is *pending* from its invocation until it returns. One from second 0 to 4 and another from 1 to 3
-are pending for 6 seconds in all, so the mean concurrency over those 4 seconds is 1.5, and the peak is 2.
+An operation from second 0 to 4 and another from 1 to 3 are pending for 6 seconds in all, so the mean
+concurrency over those 4 seconds is 1.5, and the peak is 2.
 
 Everything takes a few numpy passes over the columns, so ten million operations take seconds.
 """
@@ -39,7 +39,6 @@ class Timeline:
     is_completed: npt.NDArray[np.bool_]
     """Whether a return was recorded, successful or not."""
     ok: npt.NDArray[np.bool_]
-    """Whether the operation succeeded."""
     end: int
     """The time of the last event."""
 
@@ -63,10 +62,7 @@ class Timeline:
 def count_pending(history: History) -> tuple[npt.NDArray[np.int64], float]:
     """Return the number of pending operations after each invocation, and the mean over all events.
 
-    An *event* is an invocation or a return. This uses only `history.invoked` and `history.returned`, which
-    are the ranks of the events in their order, or NEVER for a missing return. At equal times invocations come
-    first, so two operations that touch overlap. After an event, the number pending is that of the invocations
-    so far, less that of the returns.
+    This uses only the event positions, so two operations that touch in time overlap.
     """
     invoked = np.sort(history.invoked)
     returned = np.sort(history.returned[history.returned != NEVER])
@@ -78,7 +74,6 @@ def count_pending(history: History) -> tuple[npt.NDArray[np.int64], float]:
 
 
 def average_pending(timeline: Timeline) -> float:
-    """Return the time-averaged number of pending operations."""
     times = np.concatenate([timeline.invoked, timeline.returned])
     step = np.repeat(np.array([1, -1], np.int8), len(timeline.invoked))
     order = np.argsort(times, kind="stable")
@@ -88,7 +83,6 @@ def average_pending(timeline: Timeline) -> float:
 
 
 def summarise_latency(nanoseconds: _Int64Array) -> Latency | None:
-    """Summarise the durations, or return None if there are none."""
     if not len(nanoseconds):
         return None
     ordered = np.sort(nanoseconds)
@@ -160,7 +154,6 @@ def _integrate_to_edges(
 def _measure_quantiles(
     timeline: Timeline, rows: slice
 ) -> tuple[float | None, float | None, float | None, float | None]:
-    """Return p50, p90, p99 and the maximum of the latencies of the successful operations in `rows`."""
     ok = timeline.ok[rows] & timeline.is_completed[rows]
     durations = (timeline.returned[rows] - timeline.invoked[rows])[ok]
     if not len(durations):

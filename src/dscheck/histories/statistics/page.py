@@ -3,11 +3,6 @@
 `render_dashboard` returns, from top to bottom: tiles with the main figures; charts of latency, throughput and
 concurrency over time; a table of the functions; and a bar for each of the busiest keys. The charts have one
 point per time slice, so the page does not grow with the history.
-
-An operation is *pending*, or `open`, from its invocation to its completion. Its outcome is `ok`, `fail`, or
-`info` if it is unknown. In field names, `least` and `most` are a minimum and a maximum. A *band* is a shaded
-interval of a chart, during which a fault was active. `Load` is the distribution of accesses over the keys.
-The last argument of `add_area`, `add_line` and `add_columns` is a CSS class, which only selects a style.
 """
 
 from __future__ import annotations
@@ -36,7 +31,6 @@ from dscheck.histories.statistics.measures import (
 )
 
 _MAX_BANDS: Final = 200
-"""The most faults that a chart shows."""
 
 
 def render_dashboard(statistics: Statistics) -> str:
@@ -77,7 +71,6 @@ def _render_no_times_warning(statistics: Statistics) -> Iterator[str]:
 
 
 def _render_charts(statistics: Statistics, series: OverTime) -> Iterator[str]:
-    """Yield the three charts. `series` has one entry for each time slice, of `series.width` seconds."""
     span = series.width * len(series.ok)
     yield from _render_section(
         "Latency",
@@ -91,7 +84,7 @@ def _render_charts(statistics: Statistics, series: OverTime) -> Iterator[str]:
     chart = Chart("throughput over time", span, len(ok), fit_linear_scale(totals))
     _add_fault_bands(chart, statistics.bands)
     chart.add_columns(ok, None, "ok")
-    chart.add_columns(fail, ok, "fail")  # stacked on the columns of `ok`
+    chart.add_columns(fail, ok, "fail")
     legend = '<i class="ok"></i>ok <i class="fail"></i>fail'
     yield from _render_section(
         "Throughput", legend, "Completions per second.", chart.render(format_compact, format_axis_time)
@@ -102,7 +95,7 @@ def _render_charts(statistics: Statistics, series: OverTime) -> Iterator[str]:
     chart.add_line(series.open_most, "most")
     chart.add_line(series.open_mean, "mean")
     note = "Pending operations: invoked but not yet completed."
-    if statistics.little:  # the mean concurrency should equal the throughput times the mean latency
+    if statistics.little:
         note += f" Little's law: {describe_littles_law(statistics.little)}."
     legend = '<i class="middle"></i>mean <i class="most"></i>peak'
     yield from _render_section("Concurrency", legend, note, chart.render(format_compact, format_axis_time))
@@ -111,7 +104,7 @@ def _render_charts(statistics: Statistics, series: OverTime) -> Iterator[str]:
 def _render_latency_chart(series: OverTime, span: float, bands: tuple[Period, ...]) -> str:
     chart = Chart("latency over time", span, len(series.ok), fit_log_scale([*series.p50, *series.most]))
     _add_fault_bands(chart, bands)
-    chart.add_area(series.p99, series.p90, "p99")  # the area between an upper and a lower series
+    chart.add_area(series.p99, series.p90, "p99")
     chart.add_area(series.p90, series.p50, "p90")
     chart.add_line(series.most, "most")
     chart.add_line(series.p50, "middle")
@@ -194,7 +187,6 @@ def _format_share(count: int, load: Load) -> str:
 
 
 def format_tooltips(series: OverTime) -> list[str]:
-    """Return the tooltip of each time slice."""
     tooltips = []
     for index in range(len(series.ok)):
         rows = [

@@ -1,13 +1,6 @@
 """The report of `dscheck stats`: tables in the terminal, and charts on an HTML page.
 
-The input is `Statistics`, the measurements of one history. The text report has a headline and three parts:
-
-1. a table of the functions, with their latencies and their calls by outcome: `ok`, `fail` (no effect), and
-   `info` (unknown);
-2. *facts*, which are labelled lines such as "throughput" and "concurrency";
-3. a table of the busiest keys.
-
-A measurement is None if the history lacks the data for it, and is then left out.
+A measurement that the history lacks the data for is None, and is left out.
 """
 
 from __future__ import annotations
@@ -62,7 +55,6 @@ def _format_headline(statistics: Statistics) -> str:
 
 
 def _tabulate_functions(statistics: Statistics) -> Table:
-    """Return the counts of each function by outcome, and its latency if the history has times."""
     latency_titles = ["mean", "p50", "p90", "p99", "max"] if statistics.latency else []
 
     def build_row(name: str, functions: Sequence[FunctionMeasures], latency: Latency | None) -> Row:
@@ -84,14 +76,12 @@ def _tabulate_functions(statistics: Statistics) -> Table:
 
 
 def _list_facts(statistics: Statistics) -> Iterator[Fact]:
-    # Micro-operations are the reads and writes within transactions. They are counted by kind.
     if statistics.micro_operations:
         counts = ", ".join(f"{count:,} {kind}" for kind, count in statistics.micro_operations)
         mean = sum(count for _, count in statistics.micro_operations) / max(statistics.operations, 1)
         yield Fact("micro-operations", f"{counts}; {mean:.3g} per transaction")
 
-    # Concurrency needs the order of all events, and throughput needs their times too. The session order is
-    # only the order within each process. The third argument of a `Fact` is its style.
+    # Concurrency needs the order of all events, and throughput needs their times too.
     if statistics.concurrency is None:
         yield Fact("time", "this format records only the session order", "note")
     elif statistics.throughput is None:
@@ -104,12 +94,9 @@ def _list_facts(statistics: Statistics) -> Iterator[Fact]:
         if concurrency.unreturned:
             text += f", {plural(concurrency.unreturned, 'operation')} never returned"
         yield Fact("concurrency", text)
-    # By Little's law, the mean number of pending calls is their arrival rate times their mean duration.
     if statistics.little:
         yield Fact("Little's law", describe_littles_law(statistics.little))
 
-    # The load is the distribution of accesses over keys. Its Gini coefficient is 0 if all keys are accessed
-    # equally often, and near 1 if one key has almost all accesses. `top` has the busiest keys, in that order.
     if load := statistics.load:
         text = f"{plural(load.keys, 'key')}, Gini {load.gini:.2f}"
         if load.keys > 1:
@@ -118,7 +105,6 @@ def _list_facts(statistics: Statistics) -> Iterator[Fact]:
 
 
 def _tabulate_keys(load: Load) -> Table:
-    """Return the busiest keys, each with a bar for its accesses."""
     most = load.top[0].reads + load.top[0].others
     rows = []
     for entry in load.top[:_MAX_LISTED_KEYS]:

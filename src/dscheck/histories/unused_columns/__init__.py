@@ -5,19 +5,32 @@
     put  x    2      h2    *
     get  x    2      h1
 
-A column's *role* is the part of an operation that it gives, such as the key or the outcome. Neither `host`
-nor `only_new` has one. `host` is harmless, and is only listed in the report.
-But `only_new` is filled only for `put`, so it may be a condition that both writes claim to have met. It
-becomes a *doubt*, which turns the verdict "holds" into "undecided".
+Neither `host` nor `only_new` has a column role. `host` is harmless, and is only listed in the report. But
+`only_new` is filled only for `put`, so it may be a condition that both writes claim to have met. It becomes a
+doubt.
 
-The readers of tables and of mappings call `with_unused_columns`. For each column:
+`with_unused_columns` is the entry point. For each column:
 
-1. `sample` pairs some successful operations with their cells.
-2. `headers` guesses from the header what the column is about, and `redundancy` recognises a column that only
-   repeats a part of the operation.
-3. The `_DETECTORS` look for a `Correlation` between the cells and the operations. `steps` adapts one of them
-   to transactions (`history.micro`).
-4. `effects` turns each correlation into a doubt, or into another reading of the history, or both.
+    sample         pairs some successful operations with their cells, in a `Sample`
+    headers        guesses the `Topic` of the column from its header
+    redundancy     recognises a column that only repeats a part of the operation
+    correlations   `Correlation`: a reason why the column may matter
+    effects        turns each into a doubt, an alternative reading, or both; `advice` words the remedy
+
+A *detector* gets the sample and the topic, and yields the correlations of one kind. The column may be:
+
+    clocks                 the real time
+    flags, status_codes    the outcome
+    presence               whether a read found something
+    reads                  the result, the default or an option of reads
+    parameters             a further argument
+    versions               a version, or the previous value
+    key_parts              a part of the key; `steps` adapts that to transactions
+    request_ids            the id of a retried request
+
+A *hit* is a read that returned a real value, and so has certainly succeeded. A call is *negative* if it
+returned false or found nothing. A *default* is a cell that loggers write for a field that was not set, such
+as "", 0 or false.
 
 The thresholds of the detectors are empirical. `benchmarks/detection` measures the effect of a change.
 """
@@ -136,10 +149,9 @@ def _examine_columns(
     lines: Sequence[int] | npt.NDArray[np.int64] | None,
     settled_roles: Collection[str],
 ) -> dict[str, list[Correlation]]:
-    """Return the correlations of each column, except those that propose one of the `settled_roles`."""
     order, first, last = _locate_rows(history, lines)
     # An operation may span several input rows, such as its call and its return, and any of them may have the
-    # cell. An *alignment* picks one row for each operation: the first, the last or the middle one. If no
+    # cell. An alignment picks one row for each operation: the first, the last or the middle one. If no
     # operation has more than one or two rows, that many alignments are enough.
     most_rows = int((last - first).max()) + 1
     positions = (first, last, (first + last) // 2)

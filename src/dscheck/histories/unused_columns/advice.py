@@ -1,8 +1,6 @@
 """Advise the user how to use a column that may matter, or to declare it harmless.
 
-    use `--columns result=got`; if it does not matter, use `--ignore got`
-
-A correlation's `role` is the part of an operation that the column may give, such as the result.
+use `--columns result=got`; if it does not matter, use `--ignore got`
 """
 
 from __future__ import annotations
@@ -36,7 +34,6 @@ def advise_table(history: History, interval: Sequence[str], header: str, correla
             f"duration; if each call took effect at that one time, {both}"
         )
     elif correlation.statuses:
-        # The column may be the outcome, and `statuses` has the meanings of its cells, as in `n=fail,y=ok`.
         meanings = format_option("outcomes", correlation.statuses)
         use = f"use {format_option('columns', f'outcome={header}')} {meanings}"
     elif correlation.role in ("result", "time", "call") or (

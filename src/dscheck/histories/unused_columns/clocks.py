@@ -2,18 +2,6 @@
 
 Without times, only the order within each process is checked, so a stale read passes. If the log does have
 times under a header that the reader does not know, such as `asctime`, that pass must not count.
-
-Each detector gets a `Sample` of the operations with their cells of one column, and the `Topic` that its
-header suggests. It yields a `Correlation` if the column may matter, which makes "holds" undecided.
-
-* A sample has `rows`, of which the `filled` ones have a cell. `cells` are the distinct cells, and `numbers`
-  is empty unless they are all numbers. `has_epoch_times` means that they look like Unix times.
-* The topics here are TIME, MEASURE (a size or a latency), VERSION (of the data), CONTEXT (such as a trace id)
-  and LOCATION (such as a host).
-* A correlation's `role` is the use that is suggested for the column: "invoked" for the start of an operation,
-  or "time" for the time of an event. Its `example` is the first cell, by which the earlier of two such
-  columns is chosen. A violation on the keys of its `affected` operations is undecided too.
-* A history is `ordered_in_time` if it has a real-time order, from times or from the order of its events.
 """
 
 from __future__ import annotations
@@ -97,8 +85,7 @@ def find_other_order(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     history = sample.history
     if not history.ordered_in_time or history.invoke_time is not None or topic is Topic.MEASURE:
         return
-    # A version may look like a Unix time without being the time of the event. `iter_falls` yields the rows
-    # whose cell is smaller than that of the row before, although they began after that one had ended.
+    # A version may look like a Unix time without being the time of the event.
     is_time = sample.has_dates or (sample.has_epoch_times and topic is not Topic.VERSION)
     if is_time and len(sample.filled) == len(sample.rows) and any(sample.iter_falls()):
         yield Correlation(
@@ -141,7 +128,6 @@ def _runs_like_a_clock(sample: Sample, rises: int, falls: int) -> bool:
 
 
 def _count_steps(sample: Sample) -> tuple[int, int]:
-    """Count how often the cell rises, and how often it falls, from one operation of a process to its next."""
     rises = falls = 0
     for rows in group_rows(sample.filled, lambda row: row.call.process):
         cells = [sample.sort_key(row.cell) for row in rows]

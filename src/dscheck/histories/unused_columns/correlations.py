@@ -1,19 +1,15 @@
 """`Correlation`: what a detector reports if the cells of an unused column depend on the operations.
 
-A column of a log is *unused* if the history was built without it. A *cell* is its content in one row. A
-*detector* tests a sample of the rows for one pattern, which suggests what the column means.
-
 Suppose that an unused column is `Y` on every read that returned a value, and `N` on a few writes. It may be
-the outcome, so those writes may have failed. That raises two questions, and each is answered by checking a
-changed copy of the history, which is called a *reading*:
+the outcome, so those writes may have failed. That raises two questions, and each is answered by checking an
+alternative reading:
 
 * The history passes. Does the column hide a violation? Not if it also passes with those writes failed. That
   reading is `cleared_by`.
 * The history has a violation. Does the column explain it? It may, if the violation is gone once those writes
   are indeterminate. That reading is `explained_by`.
 
-The module also has what several detectors share: a test for coincidence, and changes that make readings. A
-`Change` is a function from a history to a reading, and a `Mask` has a Boolean for each operation.
+The module also has what several detectors share: a test for coincidence, and changes that make readings.
 """
 
 from __future__ import annotations
@@ -73,7 +69,6 @@ class Correlation:
 
 
 def format_functions(rows: Iterable[Row]) -> str:
-    """Return the functions of these rows for a message, as in "delete and put"."""
     return join_with_and(sorted({row.call.function for row in rows}))
 
 
@@ -115,7 +110,6 @@ def _bound_tail(passed: int, expected: float, trials: int) -> float:
 
 
 def empty_results(rows: Mask, history: History) -> History:
-    """Return the reading in which the reads in `rows` found nothing."""
     return replace(history, result=np.where(rows, NIL, history.result))
 
 
@@ -126,7 +120,7 @@ def set_amounts(rows: Mask, column: Column, codes: Codes, history: History) -> H
     keeps its argument if its cell is no integer, or is too large to be stored directly.
     """
     is_integer, integers = column.distinct_integers()
-    # A history stores each value as an integer code. Only an integer of this size is its own code.
+    # Only an integer of this size is its own value code.
     is_own_code = np.abs(integers[codes]) < 2**60
     rows = rows & is_integer[codes] & is_own_code
     return replace(history, argument=np.where(rows, integers[codes], history.argument))

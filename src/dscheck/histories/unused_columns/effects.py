@@ -1,12 +1,7 @@
 """Let the correlations of unused columns affect the verdict.
 
-If a column `flag` may be the outcome, the history gets a *doubt*, which makes "holds" undecided. It also gets
-a *reading*: the history as it would be if `flag` had that meaning. The fields of a `Correlation` decide:
-
-    may_hide       ignoring the column may hide a violation, so it is a doubt
-    cleared_by     a reading; the doubt is dropped if the history passes under it too
-    explained_by   a reading; a violation becomes undecided if this reading has none
-    affected       operations whose meaning is unknown; a violation on their keys becomes undecided
+If a column `flag` may be the outcome, the history gets a doubt, and an alternative reading in which `flag`
+has that meaning. The fields of the `Correlation` decide which.
 """
 
 from __future__ import annotations
@@ -43,7 +38,6 @@ def with_correlations(history: History, by_header: Mapping[str, Sequence[Correla
 def _iter_explanations(
     history: History, correlation: Correlation, cause: str, remedy: str
 ) -> Iterator[Alternative]:
-    """Yield the alternatives under which a violation may be due to the column."""
     if correlation.affected is not None:
         # None stands for all keys, since a transaction has no single key.
         keys = frozenset(history.key[correlation.affected].tolist()) if history.micro is None else None

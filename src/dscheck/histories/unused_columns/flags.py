@@ -5,14 +5,8 @@
     put  x    2      N
     get  x    1      Y
 
-A read that returned a value has certainly succeeded; such reads are the sample's `hits`. The hit has `Y`, so
-`Y` means success, and `N` may mean that the second write failed. If so, the read of 1 is not stale.
-
-Each detector gets a `Sample` of the operations that count as successful, with their cells in lower case, and
-the `Topic` that the column's header suggests. It yields a `Correlation` if the column may matter. A topic is
-*descriptive* if it suggests a harmless column, such as a host. A call is *negative* if it returned false or
-found nothing. A cell is a *default* if loggers write it for a field that was not set, such as "", 0 or false.
-`sample.mark` returns a mask of all operations of the history that have one of the given cells.
+The hit has `Y`, so `Y` means success, and `N` may mean that the second write failed. If so, the read of 1 is
+not stale.
 """
 
 from __future__ import annotations
@@ -65,8 +59,7 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     if not flagged or any(row.cell in failures and row.call.function in functions for row in sample.hits):
         return
     rows = sample.mark(failures) & sample.history.calls(*functions)
-    # The cells restate the known outcome if they are also on operations that failed or are indeterminate. The
-    # topic PRESENCE means a header such as `found`.
+    # The cells restate the known outcome if they are also on operations that failed or are indeterminate.
     restates_outcome = bool((rows & (sample.history.outcome != OK)).any())
     if (topic is Topic.PRESENCE or restates_outcome) and all(row.call.is_negative for row in flagged):
         return  # the results already say that these operations found nothing, or were refused
@@ -76,7 +69,7 @@ def find_outcome(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     yield Correlation(
         phrase="is a flag that may be the outcome",
         role="outcome",
-        # Advice for the option `outcomes`, such as "n=fail,y=ok". It cannot name an empty cell.
+        # The option `outcomes` cannot name an empty cell.
         statuses="" if "" in failures else _format_statuses(successes, failures),
         may_hide=not is_common,
         cleared_by=partial(fail_operations, rows),
@@ -170,7 +163,7 @@ def find_unread_writes(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     read_counts = [sum((row.call.key, row.call.value) in read_entries for row in group) for group in groups]
     unread = [row for group, count in zip(groups, read_counts, strict=True) if not count for row in group]
     share_read = sum(read_counts) / len(writes)
-    # The probability of this if the cell had no effect on being read. CONCLUSIVE is 1 in 10,000.
+    # The probability of this if the cell had no effect on being read.
     chance_all_unread = (1 - share_read) ** len(unread)
     if chance_all_unread < CONCLUSIVE:
         yield report_failures("marks writes that no read sees", sample.mark_alike(unread))

@@ -8,20 +8,6 @@ The last two columns have the same cells, yet the first is a harmless size, and 
 expire. Where the cells cannot decide, the detectors go by the `Topic` that `guess_topic` returns: here
 MEASURE for `bytes`, and UNKNOWN for `lifetime`, which is in no list of words. Only the second puts the
 verdict in doubt.
-
-An *unused* column is one of the log that the history's reader did not use. The *detectors* of this package
-decide whether such a column may change the meaning of the operations. They work on a `Sample` of the column:
-
-    rows              some successful operations, each with its `call` and its `cell`
-    filled            the rows whose cell is not null
-    cells             the distinct cells other than null, as text in lower case
-    numbers           the number in each cell; empty unless all cells are numbers
-    is_boolean        whether all cells are flags, such as true, no, 0 or 1
-    has_dates         whether most cells have a date or a time of day
-    has_epoch_times   whether the cells look like Unix times
-
-The rules below are heuristics. `history.ordered_in_time` is whether the reader has found the operations'
-times.
 """
 
 from __future__ import annotations
@@ -51,8 +37,6 @@ from dscheck.histories.unused_columns.sample import Sample, group_rows, is_defau
 
 
 class Topic(Enum):
-    """What a column seems to be about."""
-
     UNKNOWN = auto()
     CONTEXT = auto()
     """How an operation was sent or logged: a protocol, a log level or a trace id."""

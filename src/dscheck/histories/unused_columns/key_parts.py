@@ -6,24 +6,7 @@
     get  x    1      acme
 
 With one object `x`, the read is stale. But if each shop has its own `x`, the read is right. So the detector
-proposes a *reading* of the history with the keys `acme/x` and `globex/x`, which is checked too.
-
-A *cell* is an operation's entry in the unused column. Each detector (`find_...`) gets a `Sample`: `rows` are
-some successful operations with their cells, `filled` are the rows with a cell that is not null, and `cells`
-are the distinct ones. It also gets the `Topic` that the column's header suggests:
-
-    SCOPE                      a namespace of keys, such as `tenant`
-    CONTEXT                    how the operation was sent or logged, such as `app`
-    LOCATION, MEASURE, TIME    a host, a size or a time; like CONTEXT, these are *descriptive*
-
-A detector yields a `Correlation` if the column may matter. Its fields have these effects:
-
-    may_hide        a pass becomes undecided, unless the history also passes under the reading `cleared_by`
-    explained_by    a violation becomes undecided if this reading has none
-    affected        if no reading can be built: a violation on the keys of these operations becomes undecided
-    role            the use of the column that the advice to the user names, if any
-
-`MOST` is the share of the rows, 75 %, that must fit a pattern. `history.micro` is set for transactions.
+proposes an alternative reading with the keys `acme/x` and `globex/x`.
 """
 
 from __future__ import annotations
@@ -64,9 +47,7 @@ def find_key_part(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     """Find a column that may divide each key into several objects, as in the example above.
 
     The column may explain a violation. But it puts a pass in doubt only if its header suggests a namespace,
-    or if reads share the cell with the write of their value too often for chance. `chance` bounds the
-    probability of that agreement with shuffled cells. Below `SUGGESTIVE` (5 %) it counts as evidence, and
-    below `CONCLUSIVE` (0.01 %) it counts even against a header that suggests CONTEXT.
+    or if reads share the cell with the write of their value too often for chance.
     """
     if topic in (Topic.LOCATION, Topic.MEASURE, Topic.TIME) or sample.history.micro is not None:
         return
@@ -139,9 +120,8 @@ def _may_be_scope(sample: Sample, topic: Topic) -> bool:
     """Return whether the cells look like those of a namespace, whatever the header says.
 
     A namespace applies to all operations, so every function must have a filled cell. Operations share a
-    namespace, so the cells must repeat. They must also vary within some *case*, which is a function and
-    whether its result was negative; otherwise they may be just the logger's message for each case. Finally,
-    they must be neither dates nor versions.
+    namespace, so the cells must repeat. They must also vary within some group of `group_by_case`; otherwise
+    they may be just the logger's message for each case. Finally, they must be neither dates nor versions.
     """
     functions = {row.call.function for row in sample.rows}
     return (
@@ -165,7 +145,6 @@ def _is_interleaved(sample: Sample) -> bool:
 
 
 def _pair_reads_with_writers(sample: Sample) -> list[Trial]:
-    """Return the cell of each read, and the cells of the writes of its result."""
     writers = defaultdict(set)
     for row in sample.writes:
         writers[row.call.key, row.call.value].add(row.cell)

@@ -2,16 +2,6 @@
 
 A condition, an amount or a time to live changes what a call does, so the check must not ignore it. Such a
 column usually shows itself by being set for some functions only.
-
-Each `find_` function gets a `Sample` of the successful operations with their cells, and the `Topic` that the
-column's header suggests. It yields a `Correlation` if the column may matter. That makes a pass undecided,
-unless `may_hide` is False. It also makes a violation undecided that is on the key of an `affected` operation,
-or that is gone after the change `explained_by`.
-
-* A *default* cell is "" or one such as 0 or false, which loggers write for "not set".
-* A call is *negative* if it returned false or found nothing, and a *hit* is a read that returned a value.
-* A topic is *descriptive* if it suggests a harmless column, such as a host.
-* `sample.mark(cells)` is a mask of all operations of the history that have one of these cells.
 """
 
 from __future__ import annotations
@@ -225,7 +215,6 @@ def _is_selective(sample: Sample, rows: Sequence[Row], functions: set[str]) -> b
 
 
 def _list_keywords(row: Row) -> tuple[str, ...]:
-    """Return the words of a command other than its key and value, such as `set` and `nx`."""
     return tuple(filter(str.isalpha, extract_template(row)))
 
 
@@ -236,6 +225,5 @@ def _list_query_parameters(row: Row) -> set[str]:
 
 
 def _lacks_amount(row: Row) -> bool:
-    """Return whether the operation is an increment, or the like, without an argument."""
     meaning = row.call.meaning
     return meaning is not None and meaning.argument is ArgumentKind.AMOUNT and not row.call.value

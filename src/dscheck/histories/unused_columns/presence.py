@@ -1,9 +1,4 @@
-"""Detect unused columns that may say whether a read found something.
-
-A detector gets a `Sample` of the successful operations with their cells, and the `Topic` that the column's
-header suggests, which is PRESENCE for one such as `found`. A *hit* is a read that returned a real value. A
-*default* is what loggers write for a field that was not set, such as "", 0 or false.
-"""
+"""Detect unused columns that may say whether a read found something."""
 
 from __future__ import annotations
 

@@ -1,10 +1,4 @@
-"""Detect unused columns that may be the result of reads, their default, or an option of theirs.
-
-Each function gets a `Sample` of the successful operations with their cells, and the `Topic` that the column's
-header suggests. It yields a `Correlation` if the column may matter. A topic is *descriptive* if it suggests a
-harmless column, such as a host. `is_default` tests for a cell that loggers write for "not set", such as "" or
-0. A read is *negative* if it found nothing, and `call.meaning` is the declaration of a known function.
-"""
+"""Detect unused columns that may be the result of reads, their default, or an option of theirs."""
 
 from __future__ import annotations
 

@@ -8,16 +8,6 @@
 `n` counts the rows, `width` is the size of the value, and `summary` renders the operation as text. Such
 columns correlate strongly with the operations: `n` rises like a version, and reads repeat the `width` of a
 write. But they add nothing, so most of the tests for columns that may matter skip them.
-
-A `Sample` has some of the successful operations (`row.call`), each with its cell of one column (`row.cell`).
-`call.row` is the operation's index in the history, and `call.value` is what it read or wrote, as text. The
-sample has:
-
-* `rows`: all its rows. `filled` has those whose cell is not null, and `leading` the first ones of the
-  history.
-* `cells`: the distinct cells, other than null.
-* `numbers`: the number in each cell; empty unless all cells are numbers.
-* `is_boolean`: whether all cells are flags, such as 0 and 1.
 """
 
 from __future__ import annotations
@@ -63,7 +53,6 @@ def is_row_number(sample: Sample) -> bool:
 
 
 def _is_copy(sample: Sample) -> bool:
-    """Return whether each cell is its operation's value, or each is its key, or each is its process."""
     parts = map(attrgetter, ("value", "key", "process"))
     return any(all(row.cell == part(row.call) for row in sample.filled) for part in parts)
 
@@ -88,8 +77,7 @@ def _is_size(sample: Sample) -> bool:
 def _is_rendering(sample: Sample) -> bool:
     """Return whether the cells are texts that are filled in with the row's own process, key or value.
 
-    All rows of a *case* must have the same template. A case is a function together with whether the call
-    found nothing or returned false, since a logger has another message for that.
+    All rows in a group of `group_by_case` must have the same template.
     """
     if sample.numbers or any(len(_WORD.findall(cell)) < 2 for cell in sample.cells):
         return False

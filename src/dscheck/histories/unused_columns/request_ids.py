@@ -6,8 +6,7 @@
     read  1      b
 
 Two increments should give 2. But if `nonce` identifies a request, they are two attempts of one call, and the
-read is right. The detector proposes the *reading* in which such attempts are merged, and the checker checks
-the history both with and without it.
+read is right. The detector proposes the alternative reading in which such attempts are merged.
 """
 
 from __future__ import annotations
@@ -30,21 +29,12 @@ from dscheck.specifications.meanings import select_names
 def find_retries(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     """Find cells that are mostly distinct, and that only equal calls share, among them writes.
 
-    Args:
-        sample: some of the operations, with their cells. `sample.codes` numbers the cells of all operations.
-        topic: what the column's header suggests. An id fits only no known topic, or CONTEXT: how a call was
-            sent or logged, as with a trace id.
-
-    Calls are *equal* if they have the same function, key and argument. A cell is a *default* if loggers write
-    it for an unset field, such as "" or 0; it is then no id. The result is a `Correlation`, which reports
-    that the column may matter. A pass stands if the merged history passes too (`cleared_by`), and a violation
-    becomes undecided if the merged history has none (`explained_by`).
+    Calls are equal if they have the same function, key and argument. A default cell is no id. Transactions
+    are not merged.
     """
     history = sample.history
-    # `history.micro` is set if the operations are transactions, which are not merged.
     if topic not in (Topic.UNKNOWN, Topic.CONTEXT) or sample.is_boolean or history.micro is not None:
         return
-    # There must be several ids, and some id must occur twice.
     if len(sample.cells) < 2 or np.bincount(sample.codes).max() < 2 or _is_shared_by_other_calls(sample):
         return
     has_id = ~sample.mark(set(filter(is_default, collect_cells(sample.rows))))

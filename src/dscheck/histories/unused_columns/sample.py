@@ -1,8 +1,6 @@
 """A sample of the successful operations, each with its cell of one unused column.
 
-A column of a log is *unused* if the reader gave it no meaning. It may still matter, for example if it marks
-the calls that failed. The *detectors* of this package therefore look for correlations between its cells and
-the operations. They look only in a sample, so that their cost hardly grows with the history.
+The detectors look only in a sample, so that their cost hardly grows with the history.
 
     op   key  value  flag
     put  x    1      Y
@@ -10,11 +8,9 @@ the operations. They look only in a sample, so that their cost hardly grows with
     get  y           -
 
 The `Sample` of `flag` has three `Row`s, each a `Call` with a cell. Cells are in lower case, and null is "",
-so they are "y", "y" and "". The second row is a *hit*: a read that returned a value. The third call is
-*negative*: it found nothing. A `Sampler` chooses the operations.
+so they are "y", "y" and "". The second row is a hit, and the third call is negative.
 
-An integer `row` is the index of an operation in the history. The history stores values as integer codes, of
-which NIL means no value. Those are unrelated to the parameter `codes`, which has indices of cells.
+An integer `row` is a history row. The parameter `codes` has indices of cells, and not value codes.
 """
 
 from __future__ import annotations
@@ -68,7 +64,6 @@ class Call(NamedTuple):
     """A successful operation. Its process, key and value are normalised like cells."""
 
     row: int
-    """Its index in the history."""
     function: str
     meaning: Function | None
     """The declaration of the function in a built-in data type, if there is one."""
@@ -83,8 +78,6 @@ class Call(NamedTuple):
 
 
 class Row(NamedTuple):
-    """An operation, and its normalised cell of the column."""
-
     call: Call
     cell: str
 
@@ -100,7 +93,6 @@ def normalise(cell: Any) -> str:
 
 
 def parse_boolean(cell: str) -> bool | None:
-    """Return the meaning of a normalised cell such as "yes" or "0"; None if it is no flag."""
     if cell in _TRUE:
         return True
     return False if cell in _FALSE else None
@@ -114,7 +106,6 @@ def parse_number(cell: str) -> float | None:
 
 
 def is_default(cell: str) -> bool:
-    """Return whether a cell is what loggers write for a field that was not set."""
     return cell in _DEFAULTS
 
 
@@ -147,7 +138,7 @@ class Sampler:
 
     def __init__(self, history: History) -> None:
         self.history = history
-        # A history of transactions has `micro`, its micro-operations, and no functions of a data type.
+        # Transactions have no functions of a data type.
         self._meanings = meanings(history.functions) if history.micro is None else {}
         self._calls: dict[int, Call] = {}
         self._successful = np.flatnonzero(history.outcome == OK)
@@ -233,7 +224,6 @@ class Sample:
         self.leading = gapless[:_LEADING_ROWS]
         """The rows that have all earlier successful operations in the sample too."""
         self.filled = [row for row in rows if row.cell]
-        """The rows whose cell is not null."""
         self.cells = collect_cells(self.filled)
         """The distinct cells, other than null."""
         self.reads = [row for row in rows if row.call.is_read]
@@ -251,8 +241,7 @@ class Sample:
 
     @cached_property
     def hits(self) -> list[Row]:
-        """The reads that returned a real value. Their cells show what the column says about a certain
-        success.
+        """The reads that returned a real value.
 
         A read of "" or of a default such as "0" may be a logger's placeholder for a failure. So "" never
         counts, and another default counts only if some write in the sample has that value.
@@ -276,7 +265,6 @@ class Sample:
         return bool(numbers) and min(numbers) >= MIN_EPOCH and max(numbers) < MAX_EPOCH_RATIO * min(numbers)
 
     def sort_key(self, cell: str) -> Any:
-        """Return the cell's number if the column is numeric, and else its text."""
         return self.numbers.get(cell, cell)
 
     def iter_falls(self) -> Iterator[Row]:

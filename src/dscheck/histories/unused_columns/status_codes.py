@@ -1,7 +1,4 @@
-"""Detect unused columns with the status codes of HTTP or SQL.
-
-A *hit* is a read that returned a value, and a call is *negative* if it returned false or found nothing.
-"""
+"""Detect unused columns with the status codes of HTTP or SQL."""
 
 from __future__ import annotations
 

@@ -6,16 +6,9 @@
     bob     t2   r   1    a      users
 
 Key 1 of `users` and key 1 of `orders` may be different objects. `key_parts.find_key_part` detects such a
-column, but only among plain operations. So `StepSampler` gives it a history with one operation for each step
-(micro-operation) of a transaction. If it proposes new keys, they are copied back into the transactions.
-
-A column is *unused* if the reader of the table gave it no meaning. A `Correlation` is a reason why it may
-matter. It comes with a *reading* (a `Change`): a function that returns the history as it would be if the
-column did matter, here with keys such as (users, 1). The history is later checked again under that reading.
-
-`history.micro` has the steps of all transactions as columns. The steps of transaction i begin at
-`offsets[i]`, and `owners()` gives the transaction of each step. A SCAN is a step that reads several keys, and
-has no single key to divide. A *row* is a line of the input table.
+column, but only among plain operations. So `StepSampler` gives it a history with one operation for each
+micro-operation (step). If it proposes new keys, they are copied back into the transactions. A SCAN has no
+single key to divide. Rows here are table rows.
 """
 
 from __future__ import annotations
@@ -44,8 +37,6 @@ _BEGIN_AND_COMMIT: Final = 2
 
 
 class StepSampler:
-    """Examines the steps of a history of transactions, for one unused column at a time."""
-
     def __init__(self, history: History, order: Rows, first: Rows, last: Rows) -> None:
         """Make the history of steps.
 
@@ -101,12 +92,9 @@ class StepSampler:
         for correlation in find_key_part(sample, guess_topic(header, sample)):
             assert correlation.explained_by is not None
             reading = partial(self._change_keys, correlation.explained_by)
-            # The column hides no violation if the history also passes under `cleared_by`. It explains a
-            # violation if there is none under `explained_by`.
             yield replace(correlation, cleared_by=reading, explained_by=reading)
 
     def _change_keys(self, reading: Change, history: History) -> History:
-        """Return the history of transactions with the keys that `reading` gives to the history of steps."""
         micro = history.micro
         if micro is None or len(micro.key) != len(self._steps):
             # Another reading has already changed the steps, so the new keys would not line up with them.

@@ -7,23 +7,6 @@
 
 `stamp` changes with each write, and the read repeats the cell of the write that it saw. So it may be a
 version, such as an ETag. A read with a wrong version would be a violation that the values do not show.
-
-Each detector gets a `Sample` of the operations with their cells of one column, and the `Topic` that its
-header suggests. It yields a `Correlation` if the column may matter. A topic is *descriptive* if it suggests a
-harmless column, such as a host. Consecutive writes of a key are taken from `sample.gapless`, the part of the
-sample that skips no operation on its keys.
-
-A `Row` of the sample pairs a successful operation, `call`, with its `cell`. `call.row` is the operation's
-index in the history, and `call.value` is the result of a read or the argument of a write. Whatever is not a
-read counts as a write. Cells, keys and values are all normalised to text, and null is "". A *default* is a
-cell that loggers write for an unset field. Besides `gapless`, the sample has:
-
-* `leading`: the first rows, among which no successful operation on any key is skipped.
-* `filled`: the rows whose cell is not null.
-* `numbers`: the number in each cell. It is empty unless all cells are numbers.
-
-A correlation makes the verdict "holds" undecided. If it marks operations as `affected`, the column may change
-what those do, so a violation on their keys is undecided too. All thresholds are heuristic; `MOST` is 75 %.
 """
 
 from __future__ import annotations
@@ -65,7 +48,7 @@ _WINDOW: Final = 4
 
 def find_version(sample: Sample, topic: Topic) -> Iterator[Correlation]:
     """Find cells that change with each write, and that reads repeat, as in the example above."""
-    # A flag is no version. Nor is a measure, such as a size, or a scope, which is a namespace of keys.
+    # A flag, a measure or a namespace is no version.
     if sample.is_boolean or topic in (Topic.MEASURE, Topic.SCOPE):
         return
     if topic is Topic.VERSION and varies_within_a_key(sample):
@@ -143,9 +126,8 @@ def find_repeated_values(sample: Sample, topic: Topic) -> Iterator[Correlation]:
                 concurrent = [other for other in later if invoked[other.call.row] < returned[row.call.row]]
                 neighbours = writes[max(0, index - _WINDOW) : index] + concurrent
                 trials.append(Trial(row.cell, {other.call.value for other in neighbours}))
-    # `limit` bounds the probability that as many trials pass by chance. It is 0.0001 (CONCLUSIVE) for a
-    # column that looks harmless, and 0.05 (SUGGESTIVE) for numbers, unless the header suggests a parameter of
-    # the call. The estimate is 1 unless most trials pass, so the limit 1.0 needs little more than that.
+    # `limit` bounds the probability that as many trials pass by chance. The estimate is 1 unless most trials
+    # pass, so the limit 1.0 needs little more than that.
     if topic.is_descriptive:
         limit = CONCLUSIVE
     elif sample.numbers and topic is not Topic.PARAMETER:  # small numbers often match by chance
@@ -180,7 +162,6 @@ def _is_digest(sample: Sample) -> bool:
 
 
 def varies_within_a_key(sample: Sample) -> bool:
-    """Return whether two operations on one key have different cells."""
     pairs = {(row.call.key, row.cell) for row in sample.filled}
     return len(pairs) > len({key for key, _ in pairs})
 

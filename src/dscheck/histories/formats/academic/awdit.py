@@ -11,8 +11,7 @@ A line of `-` ends a transaction, and a line of `=` ends a session. Only the ord
 known, and all transactions are committed. There is no implicit initial transaction: a history that starts at
 0 contains a transaction that writes 0, and a read of an unwritten value is a thin-air read.
 
-`History.line` is the line of a transaction's first *event*, which is a read or a write. The parser is the
-engine's `foreign/awdit.rs`.
+`History.line` is the line of a transaction's first event.
 """
 
 from __future__ import annotations
@@ -28,24 +27,21 @@ from dscheck.histories.history import OK, History
 NAME: Final = "awdit"
 SUMMARY: Final = "AWDIT's test text: `r key value`, with ----- and ===== between transactions and sessions"
 CHECKED: Final = True
-"""The engine's parser validates the history, so the caller of `read` need not."""
 
 _EVENTS: Final = re.compile(rb"\s*(?:[-=]+[^\S\n]*\n\s*)*+[rw][ \t]+\d+[ \t]+-?\d+\s*(?:\n|$)")
 """Matches the start of a file: any separator lines, and then one event."""
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return the confidence, from 0 to 100, that a file which begins with `head` has this format."""
     return 90 if _EVENTS.match(head) else 0
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the line, if it is malformed."""
     return read_transactions(NAME, [path], hints={})
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write committed transactions on non-negative integers. Raises HistoryError for any other history."""
+    """Write committed transactions on non-negative integers."""
     if history.hints.get("initial") is not None:
         raise unsupported_error(NAME, "an initial value")
     all_sessions = group_by_session(history, NAME, outcomes=(OK,))

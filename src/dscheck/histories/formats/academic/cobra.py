@@ -1,6 +1,6 @@
 """Cobra's binary logs of register transactions (Tan et al., OSDI 2020): a folder with one T*.log per session.
 
-A record is a letter and some 64-bit numbers (the parser is the engine's `foreign/cobra.rs`):
+A record is a letter and some 64-bit numbers:
 
     S 1    W 70 5 999      C 1        transaction 1 makes write 70, to key 5:    w(5, 70)
     S 2    R 1 70 5 999    C 2        transaction 2 reads that write:            r(5) = 70
@@ -45,7 +45,6 @@ from dscheck.histories.values import NIL
 NAME: Final = "cobra"
 SUMMARY: Final = "Cobra's binary logs, one file per session; a folder is one history"
 CHECKED: Final = True
-"""The engine's reader validates the history."""
 
 _WORDS_PER_RECORD: Final = {ord("S"): 1, ord("C"): 1, ord("A"): 1, ord("W"): 3, ord("R"): 4}
 _RECORDS_TO_DETECT: Final = 20
@@ -54,7 +53,6 @@ _HASHED_WRITE_PREFIX: Final = b"W" + (0xABDDEFEE).to_bytes(8, "big")
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score from 0 to 100 how well a file's first bytes fit this format. They must start a transaction."""
     # a transaction id has a very small byte somewhere, unlike text that begins with S
     if head[:1] != b"S" or not any(byte < 9 for byte in head[1:9]):
         return 0
@@ -68,7 +66,6 @@ def recognises(head: bytes, path: Path) -> int:
 
 
 def read(path: Path) -> History:
-    """Read one session. Raises HistoryError, with the byte offset, if the file is malformed."""
     return read_many([path])
 
 
@@ -89,7 +86,6 @@ def _detach_hash_reads(history: History) -> History:
 
     A read of nil is kept, and so is a read of a key that its own transaction has written before.
     """
-    # `micro` has the reads and writes of all transactions, in columns. A value is stored as an integer code.
     micro = history.micro
     assert micro is not None
     value = micro.value.copy()
@@ -106,7 +102,7 @@ def _detach_hash_reads(history: History) -> History:
 
 
 def _follows_own_write(micro: MicroOperations) -> npt.NDArray[np.bool_]:
-    """Return a mask of the steps (reads and writes) that follow a write of their transaction to their key.
+    """Return a mask of the micro-operations (steps) that follow a write of their transaction to their key.
 
     The steps are sorted into a group for each transaction and key. A step follows a write of its group if
     more writes precede the step than precede the group:

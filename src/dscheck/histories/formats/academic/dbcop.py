@@ -6,9 +6,7 @@ list of events (is_write, key, value, success), and a success flag of its own. D
     [(true, 1, 5, true), (false, 2, 0, true)], true       committed:  w(1, 5); r(2) = 0
     [(true, 1, 6, true)], false                           aborted:    w(1, 6)
 
-The parser is the engine's `foreign/dbcop.rs`. PolySI, VeriStrong and AWDIT use the same format.
-
-Conventions, shared by all four tools:
+Conventions, shared with PolySI, VeriStrong and AWDIT, which use the same format:
 * Keys are initially 0 (an implicit initial transaction), unless the file has transactions that write 0.
 * An unsuccessful transaction is aborted, with the outcome fail. Its writes are kept, so that a read of an
   aborted write can be distinguished from a read of a value that nothing wrote.
@@ -32,10 +30,8 @@ from dscheck.histories.history import FAIL, OK, History
 NAME: Final = "dbcop"
 SUMMARY: Final = "transactions on registers in bincode, as used by dbcop, PolySI, VeriStrong and AWDIT"
 CHECKED: Final = True
-"""The engine's reader validates the history, so the caller of `read` need not."""
 
 BINARY: Final = True
-"""`write` takes a file opened in binary mode."""
 _HEAD: Final = struct.Struct("<5QQ")
 """The five integers of the header, and the length of its first string."""
 _EVENT: Final = struct.Struct("<?QQ?")
@@ -43,10 +39,10 @@ _EVENT: Final = struct.Struct("<?QQ?")
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return how certain it is, from 0 to 100, that a file beginning with `head` has this format.
+    """Test the shape of the header, since the format has no magic number.
 
-    The format has no magic number. So this tests the shape of the header: five integers, and then three short
-    printable strings (a description, the start time and the end time). The number of sessions must follow.
+    It has five integers, and then three short printable strings (a description, the start time and the end
+    time). The number of sessions must follow.
     """
     if len(head) < _HEAD.size:
         return 0
@@ -61,7 +57,6 @@ def recognises(head: bytes, path: Path) -> int:
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the byte offset, if it is malformed."""
     return read_transactions_from_zero(NAME, [path], binary=True)
 
 
@@ -73,12 +68,11 @@ def _is_text(text: bytes) -> bool:
 
 
 def write(history: History, file: IO[bytes]) -> None:
-    """Write transactions on non-negative integers. Raises HistoryError for any other history."""
+    """Write transactions on non-negative integers."""
     all_sessions = group_by_session(history, NAME, outcomes=(OK, FAIL))
     # The format cannot state an initial value, and its readers assume 0.
     if history.hints.get("initial") != 0:
         raise unsupported_error(NAME, "registers whose initial value is not 0")
-    # A step is one event, as ("r" or "w", key, value).
     steps = [step for session in all_sessions for transaction in session for step in iter_steps(transaction)]
     if any(not (0 <= number < 1 << 64) for _, *numbers in steps for number in numbers):
         raise unsupported_error(NAME, "negative numbers or numbers of more than 64 bits")

@@ -15,8 +15,6 @@ Conventions:
 * A stack's add and remove mean push and pop.
 * A missing value and `empty` are nil. Integers are numbers, and other values are strings.
 * The object is initially empty.
-
-The parser is the engine's `foreign/limo.rs`.
 """
 
 from __future__ import annotations
@@ -32,7 +30,6 @@ from dscheck.histories.history import FAIL, NEVER, History, Operation
 NAME: Final = "limo"
 SUMMARY: Final = "calls and returns of one object as text, as Violin and LiMo log them"
 CHECKED: Final = True
-"""The engine's reader validates the history, so the caller need not do that again."""
 
 _CALLS: Final = {
     "queue": {"enqueue": "enq", "dequeue": "deq", "peek": "peek"},
@@ -47,25 +44,22 @@ _CALL: Final = re.compile(rb"^[^\S\n]*+\[\d+\]\s*call\s", re.MULTILINE)
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return how certainly a file that begins with `head` has this format, from 0 to 100."""
     if _OBJECT.search(head):
         return 95
     return 60 if _CALL.search(head) else 0
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the line, if it is malformed."""
     return read_operations(NAME, path)
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write the calls on one queue, stack or set. Raises HistoryError for any other history."""
     calls = _CALLS.get(history.hints.get("datatype", ""))
     if calls is None or not set(history.functions) <= calls.keys():
         raise unsupported_error(NAME, "anything but one queue, stack or set")
     if history.has_keys or not history.ordered_in_time or (history.outcome == FAIL).any():
         raise unsupported_error(NAME, "keys, failed operations, or operations without a real-time order")
-    # Each line with the position of its event in real-time order. A pending call returns at NEVER.
+    # Each line with its event position.
     lines: list[tuple[int, str]] = []
     for row in range(len(history)):
         operation = history.operation(row)

@@ -14,7 +14,7 @@ Conventions:
   Reads of transaction -1 are omitted.
 * Only the session order is known.
 
-`History.line` is the line of a transaction's first event. The parser is the engine's `foreign/plume.rs`.
+`History.line` is the line of a transaction's first event.
 """
 
 from __future__ import annotations
@@ -30,23 +30,19 @@ from dscheck.histories.history import FAIL, OK, WRITE, History
 NAME: Final = "plume"
 SUMMARY: Final = "text r(key,value,session,transaction), as used by Plume, PolySI, IsoVista and AWDIT"
 CHECKED: Final = True
-"""The engine's reader validates the history, so the caller need not validate it again."""
 
 _EVENT: Final = re.compile(rb"\s*[rw]\(\d+,\s*-?\d+,\s*-?\d+,\s*-?\d+\)\s*(?:\n|$)")
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return the confidence, from 0 to 100, that a file which starts with `head` has this format."""
     return 95 if _EVENT.match(head) else 0
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the line, if it is malformed."""
     return read_transactions_from_zero(NAME, [path])
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write transactions on integers. Raises HistoryError for any other history."""
     all_sessions = group_by_session(history, NAME, outcomes=(OK, FAIL))
     # The format cannot state an initial value. So that value must be 0, or the file must not imply one.
     if history.hints.get("initial") != 0 and not _writes_all_zeros(history):

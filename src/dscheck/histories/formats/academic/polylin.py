@@ -12,8 +12,6 @@ Conventions:
 * enq and deq mean enqueue and dequeue, and a set's insert means add. A pqueue is a max-priority queue.
 * As in PolyLin, an operation that ends at the instant at which another starts precedes it, except for sets.
 * Times are nanoseconds.
-
-The parser is the engine's `foreign/polylin.rs`.
 """
 
 from __future__ import annotations
@@ -32,7 +30,6 @@ from dscheck.histories.history import OK, History
 NAME: Final = "polylin"
 SUMMARY: Final = "rows of method, value, start and end, as used by PolyLin"
 CHECKED: Final = True
-"""The engine's reader validates the history."""
 
 _METHODS: Final = {
     "queue": ("queue", {"enqueue": "enq", "dequeue": "deq", "peek": "peek"}),
@@ -49,21 +46,15 @@ _HEADER: Final = re.compile(rb"\s*#\s*(queue|stack|pqueue|set|deque)[ \t\r]*(\n|
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file from 0 to 100 by its first bytes. The format with the highest score reads it."""
     return 95 if _HEADER.match(head) else 0
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the line, if it is malformed."""
     return read_operations(NAME, path)
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write successful operations on one object. Raises HistoryError for any other history.
-
-    If the times would be read back in a different order, the events' positions are written instead.
-    """
-    # `hints` has what the input declared about itself, such as its data type.
+    """Write successful operations on one object."""
     name, methods = _METHODS.get(history.hints.get("datatype", ""), ("", {}))
     if not name or not set(history.functions) <= methods.keys():
         raise unsupported_error(NAME, "anything but one queue, stack, priority queue, set or deque")
@@ -92,18 +83,16 @@ def write(history: History, file: IO[str]) -> None:
 
 
 def _choose_times(history: History, *, closed: bool) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
-    """Return the times if this format would order them as the history does, and the positions otherwise.
+    """Return the times if this format would order them as the history does, and else the event positions.
 
-    The *positions*, `invoked` and `returned`, number all events in their true order, and never tie. Times may
-    tie, and the format then imposes its own order: an operation from 10 to 20 precedes one from 20 to 30. But
-    with `closed` intervals, as for sets, those two are concurrent. Times are also not used if one is
-    negative, or if an operation has no duration.
+    Times may tie, and the format then imposes its own order: an operation from 10 to 20 precedes one from 20
+    to 30. But with `closed` intervals, as for sets, those two are concurrent. Times are also not used if one
+    is negative, or if an operation has no duration.
     """
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None or int(starts.min(initial=0)) < 0:
         return history.invoked, history.returned
     times = np.concatenate([starts, ends])
-    # At equal times a completion precedes an invocation, except for sets.
     rank_at_equal_times = np.repeat(np.array([0, 1] if closed else [1, 0]), len(starts))
     order = np.lexsort((rank_at_equal_times, times))
     expected_order = np.argsort(np.concatenate([history.invoked, history.returned]), kind="stable")

@@ -1,17 +1,7 @@
 """Build histories with the engine's parsers for the formats of research checkers.
 
-A format module passes its name, which selects the parser in the engine's `history/reading/foreign/`. That
-returns columns of integers, which become the columns of a `History` without a copy. There are two kinds of
-formats: transactions in sessions (`read_transactions`), and calls on one object (`read_operations`).
-
-Most columns have one entry for each operation or transaction. `invoked` and `returned` are positions among
-the events, and `began` and `ended` are timestamps, which are empty if the file has none. The reads and writes
-of transactions are *micro-operations*, with the columns `kind`, `key` and `value`. Those of transaction i are
-at `offsets[i]:offsets[i + 1]`. Values are integer codes: a small integer is its own code, and other values
-index a table of *atoms*.
-
-A history's `hints` are its metadata, such as the data type. Its *account* lists, for the report, what was
-guessed or left out.
+A format's name selects its parser. That returns columns of integers, which become the columns of a `History`
+without a copy. `began` and `ended` are timestamps, and are empty if the file has none.
 """
 
 from __future__ import annotations
@@ -39,7 +29,6 @@ _FIXES: Final = {
     "limo": "write one event per line (`[1] call push(2)`, `[1] return`), after `# @object atomic-stack`",
     "cobra": "log one session per file, and check that no file is truncated",
 }
-"""The advice for a malformed file of each format."""
 
 
 def read_columns(
@@ -98,7 +87,6 @@ def read_transactions(
 
 
 def read_operations(name: str, path: Path) -> History:
-    """Read a history of operations on one object."""
     raw, columns = read_columns(name, [path])
     timed = len(columns["began"]) == len(columns["process"])
     return _build_history(
@@ -148,9 +136,8 @@ def _build_history(
     **attributes: Any,
 ) -> History:
     count = len(columns["process"])
-    # The parser's *notes* are named counts. Two of them count reads that it has skipped: those that were
-    # aborted, and the *fences* that Cobra's clients add for its garbage collection. `ignored` marks an
-    # omission that does not affect the verdict.
+    # The parser's notes are named counts. Two of them count reads that it has skipped: those that were
+    # aborted, and the fences that Cobra's clients add for its garbage collection.
     notes = dict(raw["notes"])
     left_out = [
         count_omission(notes.pop("reads that were aborted", 0), "read", "aborted", ignored=True),

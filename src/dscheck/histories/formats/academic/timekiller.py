@@ -48,7 +48,6 @@ _MAX_DIGITS: Final = 4000
 
 class _Transaction(NamedTuple):
     number: int
-    """Its position in the file, from 1."""
     fields: dict[str, Any]
 
 
@@ -58,14 +57,12 @@ class _Timestamp(NamedTuple):
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return how surely a file that begins with `head` has this format, from 0 (not at all) to 100."""
     if not re.match(rb"\s*\[\s*\{", head):
         return 0
     return 95 if all(name in head for name in _IDENTIFYING_FIELDS) else 0
 
 
 def read(path: Path, *, initial: int | None = None) -> History:
-    """Read the file. Raises HistoryError if it is malformed."""
     transactions = list(_parse_transactions(path))
     if not transactions:
         raise HistoryError("the file has no transactions", file=path, fix=_FIX)
@@ -91,12 +88,10 @@ def read(path: Path, *, initial: int | None = None) -> History:
     history = builder.build()
     others = dict.fromkeys(name for _, fields in transactions for name in fields if name not in _USED_FIELDS)
     guesses = guess_initial_value(history) if initial is None else []
-    # The account lists what the reader guessed, and the fields that it did not use.
     return with_account(history, guesses=guesses, left_out=[name_omission("field", others)], warn=False)
 
 
 def _parse_transactions(path: Path) -> Iterator[_Transaction]:
-    """Yield each transaction with its number, after checking that it has the required fields."""
     try:
         document = json.loads(read_text(path), parse_constant=_reject_constant, parse_int=_parse_int)
     except json.JSONDecodeError as error:
@@ -128,7 +123,6 @@ def _make_error(path: Path, number: int, problem: str) -> HistoryError:
 
 
 def _parse_integer_field(path: Path, transaction: int, value: Any, name: str) -> int:
-    """Parse an integer, which may be written as a string."""
     if isinstance(value, str) and re.fullmatch(r"-?\d{1,30}", value):
         return int(value)
     if type(value) is not int:
@@ -191,7 +185,6 @@ def _parse_micro(path: Path, transaction: int, op: dict[str, Any], is_list: bool
 
 
 def _infer_initial(micros: list[Micro]) -> int | None:
-    """Return 0 if the reads show that registers start at 0, otherwise None."""
     if any(kind == "r" and value is None for kind, _, value in micros):
         return None
     written = {key for kind, key, value in micros if kind == "w" and value == 0}
@@ -202,7 +195,7 @@ def _infer_initial(micros: list[Micro]) -> int | None:
 
 
 def write(history: History, file: IO[str]) -> None:
-    """Write committed transactions that have timestamps. Raises HistoryError for any other history."""
+    """Write committed transactions that have timestamps."""
     check_transactions(history, NAME, (READ, WRITE, APPEND))
     if history.begin_stamp is None or history.commit_stamp is None:
         raise unsupported_error(NAME, "transactions without the database's timestamps")

@@ -2,12 +2,6 @@
 
 The formats of dbcop, Plume and AWDIT have only reads and writes of integers. So `group_by_session` also
 decodes the keys and values, and refuses a history with anything else.
-
-A *session* is the sequence of transactions of one process. A `History` has a *row* for each transaction. The
-*micro-operations* or *steps*, which are the single reads and writes, are in the columns of `history.micro`.
-Those of row i are at `offsets[i]:offsets[i + 1]`. Keys and values are stored as integer *codes*: NIL stands
-for nil, a code from COMPOUND on refers to a table of other values, and any other code is a small integer that
-stands for itself.
 """
 
 from __future__ import annotations
@@ -24,11 +18,8 @@ from dscheck.histories.values import COMPOUND, NIL
 
 
 class RegisterTransaction(NamedTuple):
-    """A transaction of reads and writes with integer keys and values."""
-
     row: int
     outcome: int
-    """OK if it committed; otherwise the constant for a failed or an indeterminate transaction."""
     micro: list[tuple[int, int, int]]
     """(kind, key, value), where the kind is READ or WRITE. The value is NIL for a read without a result."""
 
@@ -61,11 +52,7 @@ def group_by_session(
 
 
 def check_transactions(history: History, format: str, kinds: tuple[int, ...]) -> MicroOperations:
-    """Return the micro-operations.
-
-    Raises HistoryError unless all operations are transactions, and all their steps have one of these `kinds`.
-    `format` is the name of the output format, for the message.
-    """
+    """Return the micro-operations. Raises HistoryError for other operations, or other `kinds`."""
     micro = history.micro
     if micro is None or any(name != "txn" for name in history.functions):
         raise unsupported_error(format, "anything but transactions")
@@ -78,7 +65,7 @@ def _decode_integers(history: History, micro: MicroOperations, format: str, part
     """Decode the keys or values, which must be integers. The result of a read is NIL if it is unknown."""
     column = micro.key if part == "key" else micro.value
     numbers: list[int] = column.tolist()
-    encoded = np.flatnonzero((column >= COMPOUND) | (column == NIL))  # a small integer is its own code
+    encoded = np.flatnonzero((column >= COMPOUND) | (column == NIL))
     if part == "value":
         # A transaction that did not commit may have no results for its reads. There, nil is not a value that
         # was read, so it is no reason to refuse the history.
@@ -94,7 +81,7 @@ def _decode_integers(history: History, micro: MicroOperations, format: str, part
 def _is_unknown_read(
     history: History, micro: MicroOperations, steps: npt.NDArray[np.int64]
 ) -> npt.NDArray[np.bool_]:
-    """Return which steps are reads without a result, in transactions that are not known to have committed."""
+    """Mark the reads without a result, in transactions that are not known to have committed."""
     rows = np.searchsorted(micro.offsets, steps, side="right") - 1
     unknown: npt.NDArray[np.bool_] = (
         (micro.kind[steps] == READ) & (micro.value[steps] == NIL) & (history.outcome[rows] != OK)
@@ -103,12 +90,11 @@ def _is_unknown_read(
 
 
 def iter_steps(transaction: RegisterTransaction) -> Iterator[tuple[str, int, int]]:
-    """Yield "r" or "w", the key and the value of each step, skipping reads whose result is unknown."""
+    """Yield "r" or "w", the key and the value of each micro-operation, except reads without a result."""
     for kind, key, value in transaction.micro:
         if value != NIL:
             yield "w" if kind == WRITE else "r", key, value
 
 
 def unsupported_error(format: str, feature: str, line: int | None = None) -> HistoryError:
-    """Return the error for a feature that a format cannot represent."""
     return HistoryError(f"{format} cannot represent {feature}", line=line, fix="choose another format")

@@ -4,17 +4,31 @@
     ann     put  x    1      200     100       120
     bob     get  x           404     130       135
 
-Each column gets a *role*, mostly by its header: here process, function, key, value, outcome, invoked and
+Each column gets a role, mostly by its header: here process, function, key, value, outcome, invoked and
 returned. The result is a history in which Ann's `put(x, 1)` succeeds, and Bob's `get(x)` then returns nil.
 
-A module of `readers/` loads a file as a `Table`: its columns, and the roles that `mapping` finds in their
-headers. `reading.read_table` then takes it through three stages:
+    readers/     the file formats, each of which loads a `Table`
+    table        `Table`: the columns and their roles
+    fields       `Field`: one column with its header; operations on whole columns
+    cells        parses and formats single cells
+    functions    the function of each row, and its built-in declaration
+    mapping      the column roles (`ROLES`), and how headers and the option `columns` assign them
+    nested       flattens columns of maps
+    reading      the entry point, which takes a table through these stages:
+      inference/   infers the `Schema` from the cells: the kind of rows, more roles, units
+      parsing/     parses the column of each role into an array
+      rows/        makes operations of the rows, with the outcomes that `status/` gives them
+      assembly     adds the doubts, the alternative readings and the account
+    key_value/   adds the versions, conditions and times to live of a key-value store
 
-1. `inference/` infers the `Schema` from the cells: the kind of rows, more roles, units and statuses.
-2. `parsing/` parses the column of each role into an array.
-3. `rows/` makes operations of the rows, with the outcomes that `status/` gives them. `assembly` then adds
-   the doubts and the account.
+For speed, all stages examine each distinct cell only once, and keep the rows in numpy arrays. A `mark` method
+returns a Boolean mask.
 
-`key_value/` adds the versions, conditions and times to live of a key-value store. For speed, all stages
-examine each distinct cell only once (see `fields`), and keep the rows in numpy arrays.
+In this package, a row is a table row. It is a whole operation, an event (a call or a return), or a
+micro-operation, which identifiers call a step. A column is *named* if the user has given its role with the
+option `columns`, and *unused* if it has no role. A *word* is a cell in lower case, without surrounding
+spaces. A *question* is a `HistoryError` about an ambiguity, whose fix is the option that answers it.
+
+A parameter `mapping` is the option `columns`, as a dict from roles to headers. `is_from_mapping` is
+different: it says that a user's function made the table.
 """

@@ -4,12 +4,8 @@
     ann     put  x    1      409     retried
 
 The write becomes an indeterminate operation, since 409 does not guarantee that it failed. The history also
-gets an *alternative reading* in which it did fail, which the checker checks too. Its *account* lists the
-guesses and omissions, such as that `note` is *unused*: it has no role. A *doubt* is an omission that may hide
-a violation.
-
-A table `is_from_mapping` if a user's function has made it from a log. `has_own_functions` is set if a user's
-specification defines the functions, so that a name such as `get` may mean anything.
+gets an alternative reading in which it did fail. Its account lists the guesses and omissions, such as that
+`note` is unused.
 """
 
 from __future__ import annotations
@@ -72,8 +68,6 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
     """
     resolver = OutcomeResolver(result_column=_find_result_column(schema))
     operations = _ROW_READERS[schema.kind](schema, cells, resolver)
-    # `rows` has the table row in which each operation begins. `operations.owners` has, for each table row,
-    # the row in which its operation begins.
     history, rows = build_history(schema, cells, operations)
     # For these functions, only the data type shows whether the column "value" has the argument or the result.
     # It is kept as the argument, and the hint lets the checker correct that.
@@ -81,13 +75,10 @@ def assemble_history(table: Table, dropped: int, schema: Schema, cells: Cells) -
         history = replace(history, hints={**history.hints, "values_as_arguments": list(deferred)})
     history = _separate_overlaps(schema, history)
     history = _with_ambiguous_outcomes(schema, cells, history, tuple(resolver.iter_omissions()))
-    # If there are times to live, the results that expiry may explain become indeterminate.
     history = allow_expiry(schema.table, history, rows, operations.owners)
     if not has_own_functions.get():
-        # A read of a value that was never written may be a placeholder such as "empty", and no violation.
         history = with_misread_values(history)
     if not schema.table.is_from_mapping:
-        # The keys `/x` and `/x?stale=1` may be one key, so `doubt_queries_in_keys` leaves that undecided.
         history = _doubt_missing_results(schema, doubt_queries_in_keys(history))
     if warnings := [*_iter_warnings(schema, history), *history.hints.get("warnings", ())]:
         history = replace(history, hints={**history.hints, "warnings": warnings})
@@ -128,12 +119,10 @@ def _doubt_missing_results(schema: Schema, history: History) -> History:
 def _separate_overlaps(schema: Schema, history: History) -> History:
     """Split the processes whose calls overlap. Raises HistoryError if those calls have no ids.
 
-    In a history, a process makes one call at a time. If the calls have ids (`may_overlap`), a client may have
-    several pending, and a call that overlaps another of ann's goes to the new process `ann#2`.
+    If the calls have ids (`may_overlap`), a client may have several pending.
     """
     if schema.may_overlap:
         # Sorting puts a call from 5 to 5 before one from 5 to 9, although the two may have overlapped.
-        # `doubt_moved_instants` adds that reading.
         separated = doubt_moved_instants(split_processes(history))
         table = schema.table
         if not table.has("duration"):
@@ -167,13 +156,12 @@ def _with_ambiguous_outcomes(
     readings = [Reading.LITERAL]
     if any(evidence.possible_status for evidence in cells.evidence.distinct):
         readings.append(Reading.UNRELATED)
-    # The table is read again only on demand. `apply_differences` then copies the cells that differ.
+    # The table is read again only on demand.
     readers = (partial(_read_again, schema, cells, reading) for reading in readings)
     return with_doubts(history, ambiguous, *(partial(apply_differences, history, read) for read in readers))
 
 
 def _read_again(schema: Schema, cells: Cells, reading: Reading) -> History:
-    """Build the history under another reading of the ambiguous statuses."""
     history, _ = build_history(
         schema, cells, _ROW_READERS[schema.kind](schema, cells, OutcomeResolver(reading))
     )
@@ -202,9 +190,8 @@ def _list_ignored_ttl_headers(table: Table) -> list[str]:
 def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
     """Yield the omissions for the `count` rows that were dropped because they are no operations.
 
-    A row is dropped if it lacks the fields that only operations have. But if one of its cells is a function
-    of the log, such as `put`, it may be an operation in another layout. Dropping it may then hide a
-    violation.
+    If one of a row's cells is a function of the log, such as `put`, it may be an operation in another layout.
+    Dropping it may then hide a violation.
     """
     if not count:
         return
@@ -223,7 +210,7 @@ def _report_dropped_rows(table: Table, count: int) -> Iterator[Omission]:
 
 
 def _iter_omissions(schema: Schema, operations: Operations, history: History) -> Iterator[Omission]:
-    """Yield the omissions for transactions without steps, and for rows whose order is wholly unknown."""
+    """Yield the omissions for empty transactions, and for rows whose order is wholly unknown."""
     if schema.kind is RowKind.STEP:
         empty = count_groups(operations.owners) - len(history)
         yield count_omission(empty, "transaction", "without steps", ignored=True)
@@ -238,7 +225,6 @@ def _iter_omissions(schema: Schema, operations: Operations, history: History) ->
 
 
 def _iter_warnings(schema: Schema, history: History) -> Iterator[str]:
-    """Yield warnings about information that the table lacks."""
     table = schema.table
     if not history.ordered_in_time:
         if table.has("process") or table.has("transaction"):

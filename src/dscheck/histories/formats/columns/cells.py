@@ -8,7 +8,7 @@
 A cell is a number only if it is in canonical form. Otherwise two keys or values that the system
 distinguishes, such as 7 and 007, would be merged.
 
-A cell is a string if it comes from a text format such as CSV. In a format such as Parquet it is *typed*:
+A cell is a string if it comes from a text format such as CSV. In a format such as Parquet it is typed:
 already a number, a list or a date.
 """
 
@@ -49,7 +49,6 @@ _BLANK: Final = _EMPTY | NOT_AVAILABLE
 _CANONICAL_BOOLEANS: Final[Mapping[str, bool]] = {"true": True, "false": False}
 """Used for identifiers, and for values unless the table has another spelling."""
 _INTEGER: Final = re.compile(r"-?[1-9][0-9]{0,999}|0")
-"""An integer in canonical form."""
 _FLOAT: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?(e[+-]?[0-9]+)?")
 _LENIENT_INTEGER: Final = re.compile(r"[+-]?[0-9]{1,1000}")
 """An integer in any form. That suffices for times, of which only the magnitude matters."""
@@ -126,7 +125,6 @@ def parse_value(cell: Any, words: Mapping[str, bool] = _CANONICAL_BOOLEANS) -> A
 
 
 def _parse_json(cell: str) -> Any:
-    """Parse a JSON list, object or string. A cell that is not valid JSON stays a string."""
     try:
         return _normalise(DECODER.decode(cell))
     except json.JSONDecodeError:
@@ -236,7 +234,6 @@ def parse_time(cell: Any, unit: str | None) -> int | Decimal | None:
         return None
     if isinstance(cell, datetime):
         return _to_epoch_ns(cell)
-    # `cell != cell` is true for NaN.
     if isinstance(cell, bool) or not isinstance(cell, int | float | Decimal) or cell != cell:
         raise ValueError(f"{str(cell)[:40]!r} is not a time")
     exact = Decimal(repr(cell) if isinstance(cell, float) else cell)
@@ -301,7 +298,6 @@ def extract_zone(cell: Any) -> str | None:
 
 
 def count_decimals(cell: Any) -> int:
-    """Count the fractional digits of a time, which may be a number or a date."""
     if _is_short_integer(cell):
         return 0
     text = repr(cell) if isinstance(cell, float) else str(cell).strip()
@@ -338,11 +334,7 @@ def is_error(cell: Any) -> bool:
 
 
 def parse_status(cell: Any) -> Status | None:
-    """Parse a cell of the outcome column, such as `ok` or `timeout`.
-
-    A `Status` is more detailed than an outcome: it can also say that a condition was false (REFUSED), or that
-    nothing was found. Return None for an empty cell, and raise ValueError for an unknown word.
-    """
+    """Parse a cell of the outcome column; None if it is empty. Raises ValueError for an unknown word."""
     if is_empty(cell):
         return None
     word = normalise_cell(cell)
@@ -356,7 +348,6 @@ def parse_status(cell: Any) -> Status | None:
 
 
 def parse_error(cell: Any) -> Status | None:
-    """Parse a cell of an error column. Return None if there was no error."""
     return classify_error(normalise_cell(cell)) if is_error(cell) else None
 
 
@@ -371,7 +362,6 @@ def parse_outcome(cell: Any) -> int | None:
 
 
 def is_empty(cell: Any) -> bool:
-    """Return whether a cell is empty or has a spelling of null."""
     return cell is None or (isinstance(cell, str) and cell.strip() in _BLANK)
 
 

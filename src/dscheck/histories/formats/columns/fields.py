@@ -1,18 +1,14 @@
 """`Field`: a column of a table with its header, and operations on whole columns.
 
-A `Column` stores each distinct cell once, and has for each row the index (*code*) of its cell. So the table
-reader can examine a few distinct cells in Python, and leave the rows to numpy:
+The reader examines a column's few distinct cells in Python, and leaves the rows to numpy:
 
 >>> status = Field("HTTP status", Column.of(["OK", "ok", "null", "Fail"]), lines=[2, 3, 4, 5])
 >>> sorted(status.header_words), list(status.words), status.filled.tolist()
 (['http', 'status'], ['ok', 'ok', '', 'fail'], [True, True, False, True])
 
-A column of ids or times has about as many distinct cells as rows. It is called *varied*. Cells stay in
-the engine until they are *decoded* into Python objects, which is slow, so most cells of a varied column never
-are. A *message* is a cell of prose, such as "connection reset", as opposed to an id, a number or a date.
-
-`Column.map(f)` returns an array with `f(cell)` for each row, and `Column.recode(f)` a column of those
-results. Both call `f` once for each distinct cell.
+A column of ids or times has about as many distinct cells as rows, and is called *varied*. Decoding a cell
+from the engine into a Python object is slow, so most cells of such a column never are. A message is a cell of
+prose, such as "connection reset", as opposed to an id, a number or a date.
 """
 
 from __future__ import annotations
@@ -33,7 +29,6 @@ from dscheck.histories.formats.columns.cells import is_empty
 from dscheck.histories.sources.column import Column, Mask
 
 Rows = npt.NDArray[np.intp]
-"""Indices of rows."""
 
 _MAX_EXAMINED: Final = 2000
 """If a column has more distinct cells (ids, times), only its messages and frequent cells are decoded."""
@@ -50,15 +45,12 @@ That is a text with a digit and without two letters next to a space, or 16 or mo
 
 @dataclass(frozen=True)
 class Field:
-    """A column of a table: its header, its cells, and the line of each row."""
-
     header: str
     cells: Column
     lines: Sequence[int]
 
     @cached_property
     def header_words(self) -> set[str]:
-        """The words of the header, in lower case."""
         return set(split_name(self.header))
 
     @property
@@ -108,7 +100,6 @@ class Field:
         prose = self.cells.find_prose()[:_MAX_EXAMINED]  # however rare: they may be errors
         frequent = np.concatenate([frequent, np.setdiff1d(prose, frequent)])
         words = Column.of([_OTHER, *(_to_word(self.cells.distinct[code]) for code in frequent.tolist())])
-        # For each code of `cells`, its row in `words`. Row 0 is `_OTHER`.
         positions = np.zeros(len(counts), np.int32)
         positions[frequent] = np.arange(1, len(words))
         return words.take(positions[self.cells.codes])
@@ -120,7 +111,6 @@ class Field:
 
     @cached_property
     def non_integers(self) -> list[Any]:
-        """The distinct cells that are not integers."""
         is_integer, _ = self.integers
         codes = np.flatnonzero(~is_integer).tolist()
         distinct = self.cells.distinct
@@ -129,7 +119,6 @@ class Field:
         return list(map(distinct.__getitem__, codes))
 
     def with_cells(self, cells: Sequence[Any]) -> Field:
-        """Return a field with the same header and lines, but these cells."""
         return replace(self, cells=Column.of(cells))
 
     def parse_distinct(self, read: Callable[[Any], Any], cells: Sequence[Any] | None = None) -> list[Any]:
@@ -144,12 +133,10 @@ class Field:
         return parsed
 
     def parse(self, read: Callable[[Any], Any], dtype: npt.DTypeLike = object) -> npt.NDArray[Any]:
-        """Return `read(cell)` for each row."""
         parsed: npt.NDArray[Any] = np.fromiter(self.parse_distinct(read), dtype)
         return parsed[self.cells.codes]
 
     def line(self, row: int) -> int:
-        """Return the line of a row in the file."""
         return int(self.lines[row])
 
 
@@ -163,7 +150,6 @@ def _is_same(cell: Any, other: Any) -> bool:
 
 
 def check_rows(invalid: Mask, lines: Sequence[int], problem: str, fix: str | None = None) -> None:
-    """Raise HistoryError at the first of the `invalid` rows, if there is one."""
     if invalid.any():
         raise HistoryError(problem, line=int(lines[int(np.argmax(invalid))]), fix=fix)
 
@@ -187,7 +173,6 @@ def group_rows(*keys: npt.NDArray[Any]) -> tuple[npt.NDArray[np.int32], Rows]:
         if size > 2 * count + _MAX_EXAMINED:
             distinct, combined = np.unique(combined, return_inverse=True)
             size = len(distinct)
-    # For each integer, the first row that has it; `count` if none does.
     first = np.full(size, count)
     np.minimum.at(first, combined, np.arange(count))
     first_rows = np.sort(first[first < count])
@@ -197,12 +182,10 @@ def group_rows(*keys: npt.NDArray[Any]) -> tuple[npt.NDArray[np.int32], Rows]:
 
 
 def count_groups(*keys: npt.NDArray[Any]) -> int:
-    """Count the distinct combinations of some codes or masks."""
     return len(group_rows(*keys)[1])
 
 
 def zip_columns(*columns: Column | Mask) -> Column:
-    """Return the column of each row's tuple of cells."""
     codes, first_rows = group_rows(*(part.codes if isinstance(part, Column) else part for part in columns))
     return Column(codes, [tuple(column[row] for column in columns) for row in first_rows.tolist()])
 

@@ -9,11 +9,6 @@ This table has one column for both arguments and results. The declarations say t
 
 The user may instead check the table against a data type of their own, whose `take` or `find` has an argument.
 So a name gets its built-in meaning only as far as that is safe: see `Functions.parse`.
-
-A *declaration* is a `Function`. It has `value_is_result` if the function takes no argument, so that a value
-in its row must be the result. It has `needs_result` if a call proves nothing without its result. A
-*micro-operation* is a read or write within a transaction. On a `Column`, `recode` maps the cells to another
-column, and `map` to a numpy array.
 """
 
 from __future__ import annotations
@@ -70,8 +65,6 @@ class Functions:
         if letters := {name: _LETTERS[name] for name in declared if name in _LETTERS}:
             names = names.recode(lambda name: letters.get(name, name))
             declared = meanings(names.distinct)
-        # The caller of the reader sets this: True for a user's data type, False for a built-in one, and None
-        # if the type is not known yet.
         is_users_type = has_own_functions.get()
         fits_built_in = fit_one_type(set(names.distinct) - {""})
         must_defer = is_users_type is None and fits_built_in and has_value_column
@@ -86,11 +79,9 @@ class Functions:
         return cls(names, certain, tuple(deferred) if must_defer else ())
 
     def mark(self, condition: Callable[[Function], bool]) -> Mask:
-        """Return a mask of the rows whose function is declared, and meets the condition."""
         return self.names.map(lambda name: name in self.declared and condition(self.declared[name]), np.bool_)
 
     def mark_named(self) -> Mask:
-        """Return a mask of the rows that have a function."""
         return self.names.map(bool, np.bool_)
 
     def mark_writes(self) -> Mask:
@@ -98,7 +89,6 @@ class Functions:
         return self.names.map(_needs_argument, np.bool_)
 
     def mark_value_arguments(self) -> Mask:
-        """Return a mask of the rows in which a shared value column holds the argument."""
         return self.mark_named() & ~self.mark(lambda function: function.value_is_result)
 
     def has(self, *names: str) -> bool:
@@ -125,12 +115,10 @@ def _needs_argument(name: str) -> bool:
 
 
 def _parse_name(cell: Any) -> str:
-    """Return a name in lower case, and without the colon of a Clojure keyword such as `:read`."""
     return "" if cell is None else str(cell).strip().removeprefix(":").lower()
 
 
 def parse_micro_kind(cell: Any) -> int:
-    """Return the index of a micro-operation's kind in MICRO_KINDS. Raises ValueError for an unknown word."""
     word = _parse_name(cell)
     if word not in STEPS:
         option = format_option("functions", f"{word[:40]}=...")

@@ -1,28 +1,14 @@
 """Assign roles (process, function, key, ...) to the columns of a table, by their headers.
 
-`assign_roles` is the entry point. It starts from the user's *column mapping*, the option `--columns`, and
-recognises the other headers by the lists in `lexicon/roles.py`:
+`assign_roles` starts from the user's option `columns`, and recognises the other headers by the lists in
+`lexicon/roles.py`:
 
 >>> roles = assign_roles(["who", "Op", "request.key", "start_ms", "host"], parse_mapping("process=who"))
 >>> roles.columns, roles.units
 ({'process': 0, 'function': 1, 'key': 2, 'invoked': 3}, {'invoked': 'ms'})
 
-No cell is examined here; `inference/` adds the roles that depend on cells. A column mapping is not one of the
-Python functions that `histories/mappings/` applies.
-
-These roles are not obvious from their names:
-
-    value               the argument of a write and the result of a read, in one column
-    invoked, returned   the times at which an operation began and ended
-    event, time, call   if a call and its return are separate rows: which of the two a row is, its time, and
-                        the id that pairs them
-    micro               the list of a transaction's reads and writes
-    final               whether a read was made at the end of a test, to observe all data
-    echoed              whether a result was cleared because it only repeated the argument
-    STORE_ROLES         the versions, conditions and so on in the log of a store such as etcd
-
-No header implies the last three here. A parameter `used` has the roles that the reader of the table needed.
-In the `fix` of an error, `{columns=key=x}` is printed as a flag, or as a keyword in Python.
+No cell is examined here; `inference/` adds the roles that depend on cells. A parameter `used` has the roles
+that the reader of the table needed.
 """
 
 from __future__ import annotations
@@ -44,7 +30,25 @@ ROLES: Final[dict[str, tuple[str, ...]]] = {
     "echoed": (),
     **dict.fromkeys(STORE_ROLES, ()),
 }
-"""Each role, with the headers that imply it. Case and punctuation are ignored."""
+"""Each role, with the headers that imply it. Case and punctuation are ignored.
+
+These are not obvious from their names:
+
+    value                       the argument of a write and the result of a read, in one column
+    invoked, returned           the times at which an operation began and ended
+    time                        the time of an event, or a time not yet known to be the start or the end
+    event                       whether the row is a call or a return
+    call                        an id that pairs a call with its return, or that retries share
+    transaction                 an id that the micro-operations of a transaction share
+    micro                       all micro-operations of a transaction, in one cell
+    begin_stamp, commit_stamp   the database's own timestamps of a transaction
+    ttl                         the time to live of a written value
+    final                       whether it is a final read
+    echoed                      whether a result was cleared because it only repeated the argument
+    STORE_ROLES                 the versions, conditions and so on in the log of a store such as etcd
+
+No header implies the last three here.
+"""
 
 _DUPLICATES_FIX: Final = "in a mapping, all but the last are called NAME#POSITION: use {mapping=}"
 """`--columns` cannot choose between equal headers. The fix refers to a Python mapping, which can."""
@@ -68,13 +72,11 @@ _REQUEST_ROLES: Final = {
     "id": "call",
     **{name: "invoked" for role in ("time", "invoked") for name in ROLES[role]},
 }
-"""The role of each field nested in a request, as in `request.key`."""
 _RESPONSE_ROLES: Final = {
     **{name: "result" for role in ("result", "value") for name in ROLES[role]},
     **dict.fromkeys(ROLES["outcome"], "outcome"),
     **{name: "returned" for role in ("time", "returned") for name in ROLES[role]},
 }
-"""The role of each field nested in a response, as in `response.value`."""
 _ESSENTIAL_ROLES: Final = ("function", "key", "argument", "result", "value")
 """The roles for which `check_spelling` looks, because without one of them the check may test nothing."""
 _AMBIGUOUS_WHEN_NESTED: Final = {"id", *ROLES["event"]}
@@ -90,8 +92,6 @@ _TIME_ROLES: Final[tuple[str, ...]] = ("time", "invoked", "returned", "duration"
 @aliases.fields({"rivals": "conflicts", "told": "explicit"})
 @dataclass(frozen=True, slots=True)
 class Roles:
-    """The column index of each assigned role, and the time units that the headers specify."""
-
     headers: Sequence[str]
     columns: dict[str, int]
     units: dict[str, str]
@@ -101,7 +101,6 @@ class Roles:
     """The headers of the roles that were assigned explicitly."""
 
     def check(self, used: Iterable[str]) -> None:
-        """Raise HistoryError if several columns match one of the `used` roles."""
         questions = []
         for role in used:
             if role in self.conflicts:
@@ -114,7 +113,6 @@ class Roles:
             raise OpenQuestions(questions)
 
     def header(self, role: str) -> str:
-        """Return the header of a role's column."""
         return self.headers[self.columns[role]].strip()
 
     def check_spelling(self) -> None:
@@ -146,7 +144,6 @@ class Roles:
             raise OpenQuestions(questions)
 
     def list_headers(self) -> str:
-        """Format all headers for a message."""
         return ", ".join(header.strip() for header in self.headers)[:200]
 
     def describe(self, used: Collection[str]) -> str:
@@ -155,11 +152,9 @@ class Roles:
         return ", ".join(f"{self.headers[index].strip()} as {role}" for index, role in assigned)
 
     def unused(self, used: Collection[str]) -> list[str]:
-        """Return the headers of the columns that have none of the `used` roles."""
         return [self.headers[index].strip() for index in self.find_unused(used)]
 
     def find_unused(self, used: Collection[str]) -> list[int]:
-        """Return the indices of the columns that have none of the `used` roles."""
         assigned = {index for role, index in self.columns.items() if role in used}
         # several columns of errors are no conflict: all of them are used
         assigned.update(self.conflicts.get("error", ()))
@@ -238,7 +233,6 @@ def assign_roles(headers: Sequence[str], mapping: Mapping[str, str]) -> Roles:
 
 
 def _find_column(name: str, headers: Sequence[str]) -> int:
-    """Return the index of the column with this header. Raises WrongOption unless there is exactly one."""
     indices = [index for index, header in enumerate(headers) if header.strip() == name]
     if len(indices) != 1:
         problem = f"there is no column {name!r}" if not indices else f"two columns are called {name!r}"
@@ -288,7 +282,6 @@ def _find_suffixed_times(
 
 @aliases.keywords({"wanted": "mapping"})
 def is_history(headers: Sequence[str], mapping: Mapping[str, str]) -> bool:
-    """Return whether a table with these headers has enough roles to be a history."""
     # If a mapped column is missing, `assign_roles` would raise. An empty name maps no column.
     has_all = set(strip_units(mapping, headers).values()) <= {*headers, ""}
     roles = assign_roles(headers, mapping).columns.keys() if has_all else set[str]()
@@ -310,7 +303,6 @@ def _is_typo(word: str, name: str) -> bool:
 
 
 def _normalise_header(header: str) -> str:
-    """Remove the unit, case and punctuation from a header."""
     return normalise_name(_UNIT_SUFFIX.sub("", header.strip()))
 
 

@@ -6,11 +6,6 @@
 
 A map is expanded into columns if some of its fields have a role in the table, as `op` and `key` do, or if it
 contains further maps. Otherwise it is one value, and so is any map under a header such as `value` or `key`.
-
-A *role* is the meaning of a column, such as the function or the key of an operation. `assign_roles`
-recognises roles by their headers, and `ROLES` has the usual headers of each. A `Column` stores each different
-cell once, in `distinct`, and `codes` has the index of each row's cell there. MISSING is the cell of a row
-that lacks a field.
 """
 
 from __future__ import annotations
@@ -23,7 +18,6 @@ from dscheck.histories.formats.columns.mapping import ROLES, assign_roles
 from dscheck.histories.sources.column import MISSING, Column, EncodedCells
 
 _VALUE_HEADERS: Final = {*ROLES["key"], *ROLES["value"]}
-"""A map under one of these headers is a value."""
 
 
 def flatten_columns(
@@ -47,14 +41,11 @@ def flatten_columns(
 
 
 class _Maps:
-    """The cells of a column that are maps."""
-
     def __init__(self, column: Column) -> None:
         self._column = column
 
     @cached_property
     def names(self) -> list[str]:
-        """The names of the fields of all maps, in the order of their first occurrence."""
         if self._fields is not None:
             return list(self._fields)
         return list(dict.fromkeys(name for cell in self._iter_maps() for name in cell))
@@ -65,7 +56,6 @@ class _Maps:
         return any(type(item) is dict for cell in self._iter_maps() for item in cell.values())
 
     def extract(self, name: str) -> Column:
-        """Return the column of one field."""
         if self._fields is not None:
             # The field has one row for each distinct map, so indexing by `codes` gives one for each row of
             # the table.
@@ -91,7 +81,6 @@ class _Maps:
 
 
 def _is_nested(header: str, maps: _Maps, mapped_headers: Collection[str]) -> bool:
-    """Return whether a column's maps are groups of fields rather than values."""
     if any(name.startswith(f"{header}.") for name in mapped_headers):
         return bool(maps.names)
     if header.rpartition(".")[2].lower() in _VALUE_HEADERS:

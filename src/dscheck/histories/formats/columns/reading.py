@@ -11,10 +11,6 @@ other function. A row may also be something else:
 * A micro-operation: one read or write of a transaction, which an id names.
 
 Without times, only the order of each process's rows is known.
-
-The stages are `infer_schema`, which gives each column a *role* such as "process"; `parse_cells`; and
-`assemble_history`. The parameter `mapping` is the option `columns`, by which the user has *named* the columns
-of some roles. A *store* is a key-value store with versions, conditions or times to live, such as etcd.
 """
 
 from __future__ import annotations
@@ -105,8 +101,6 @@ def _read_versioned(table: Table, filtered: Table, dropped: int) -> Callable[[],
     """Return a function that builds the table's history as a `versioned-kv`, or None if it is no such log."""
     if (store := recognise(filtered)) is None:
         return None
-    # `recognise` has split the table into plain operations and their `details`, such as versions. `translate`
-    # joins the two again.
     plain = with_account(
         assemble_history(table, dropped, store.schema, store.cells), left_out=store.omissions
     )
@@ -137,7 +131,7 @@ def read_mapped_table(
     table = rename_functions(Table(name, format, cells, lines, roles, named, is_from_mapping=True))
     schema = infer_schema(table)
     parsed = parse_cells(schema)
-    # `defaulted` has the time columns whose unit is only a default. Expiry compares times with the ttl.
+    # Expiry compares times with the ttl, so a default unit is not enough.
     if datatype == "versioned-kv" and schema.table.units.defaulted and _has_argument_field(table, "ttl"):
         raise HistoryError("a ttl needs times with a unit", fix='give it, as in @mapping(time_unit="ms")')
     # An event of a watch may arrive during another call of its client, so it gets a process of its own.
@@ -152,7 +146,6 @@ def read_mapped_table(
 
 
 def _has_argument_field(table: Table, *names: str) -> bool:
-    """Return whether some argument is a dict with one of these fields."""
     arguments = table.argument_field.cells.distinct if table.argument_field else ()
     return any(
         argument.get(name) is not None
@@ -163,15 +156,13 @@ def _has_argument_field(table: Table, *names: str) -> bool:
 
 
 def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, str] | None) -> History:
-    """Build a history from the rows of one or more files. Raises HistoryError if the table is invalid."""
     mapping = parse_mapping(columns)
     if len(parts) == 1:
         return _read_merged_rows(parts[0], parts[0].report.path, format, mapping)
     paths = [part.report.path for part in parts]
     names = strip_units(mapping, [header for part in parts for header in part.headers])
-    # In the merged table, a line number also encodes its file. `unpack_errors` and `unpack_lines` decode it.
+    # In the merged table, a line number also encodes its file.
     with unpack_errors(paths), _locate_questions(paths):
-        # `merged` has the header for each role: those of `names`, and that of an added process column.
         rows, merged = concatenate(parts, names)
         # the merged columns keep the units that the user gave, as in `invoked=start:ms`
         mapping = merged | {
@@ -182,8 +173,7 @@ def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, st
         history = _read_merged_rows(rows, find_common_folder(paths), format, mapping)
         validate(history)
         roles = assign_roles(rows.headers, mapping).columns
-        # Without times, the order of the events comes from the order of the rows. That says nothing about
-        # rows of different files.
+        # Without times, the order of the rows says nothing about rows of different files.
         if history.ordered_in_time and not roles.keys() & {"time", "invoked", "returned"}:
             problem = "the files have no times, so the order of their events is unknown"
             raise HistoryError(problem, fix="record a time in each row")
@@ -194,7 +184,6 @@ def read_rows(parts: Sequence[Rows], format: str, columns: str | Mapping[str, st
 def _locate_questions(paths: Sequence[Path]) -> Iterator[None]:
     """Give each open question about a row the name of its file, and its line there.
 
-    `OpenQuestions` is the error for an ambiguous table, and each of its questions is a HistoryError.
     `unpack_errors` changes in place an error that passes through it, so each is raised and caught again.
     """
     try:

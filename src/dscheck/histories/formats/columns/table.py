@@ -5,16 +5,8 @@
 >>> table.headers("process", "function", "key"), table.functions, table.values("value")
 ({'process': 'client', 'function': 'op'}, ['put'], [7])
 
-A *role* says what a column holds, such as the process or the key. The role `value` is for a column that is
-shared by arguments and results. A table is immutable: the stages of `reading.read_table` refine it with
-`with_role`, `with_cells` and `without`. The `mark` methods return a Boolean mask with an entry for each row.
-
-The role `micro` is for a cell with all steps of a transaction, its *micro-operations*. A `Field` is a column
-with its header and the line of each cell. `roles.columns` gives the index of each role's column.
-
-The user can guide the reading in two ways, which are both called a mapping. The parameter `mapping` is the
-option `--columns`, a dict from roles to headers. A *mapping function* is Python code that turns each record
-of a log into rows, and `is_from_mapping` refers to that.
+A table is immutable: the stages of `reading.read_table` refine it with `with_role`, `with_cells` and
+`without`.
 """
 
 from __future__ import annotations
@@ -63,8 +55,6 @@ _GENERIC_ROLES: Final = {"process", "time", "outcome", "ttl"}
 )
 @dataclass(frozen=True)
 class Table:
-    """The cells of a table by column, the line of each row, and the roles of the columns."""
-
     name: str
     format: str
     columns: Sequence[Sequence[Any]]
@@ -100,9 +90,8 @@ class Table:
         """
         if not len(lines):
             raise HistoryError("the table has no rows", fix="it needs a header and at least one row")
-        # These are the columns that the user has declared harmless. Flattening turns a nested column `meta`
-        # into `meta.host` and so on, and the name `meta` covers all of those. A column that `mapping` names
-        # is kept even then.
+        # Flattening turns a nested column `meta` into `meta.host` and so on, and ignoring `meta` covers all
+        # of those. A column that `mapping` names is kept even then.
         names = current_vocabulary().ignored
         flat = flatten_columns(headers, list(map(Column.of, columns)), [*mapping.values(), *names])
         flattened = [(header, Column.of(cells)) for header, cells in flat]
@@ -129,17 +118,14 @@ class Table:
 
     @cached_property
     def fields(self) -> dict[str, Field]:
-        """The column of each role."""
         return {role: self.all_fields[index] for role, index in self.roles.columns.items()}
 
     @property
     def argument_field(self) -> Field | None:
-        """The column of the arguments: their own, or else the one that they share with the results."""
         return self.fields.get("argument") or self.fields.get("value")
 
     @property
     def result_field(self) -> Field | None:
-        """The column of the results: their own, or else the one that they share with the arguments."""
         return self.fields.get("result") or self.fields.get("value")
 
     @cached_property
@@ -158,19 +144,16 @@ class Table:
 
     @cached_property
     def syntax(self) -> Syntax:
-        """The spelling of values. Raises HistoryError if it is ambiguous."""
         if self.is_from_mapping:
             return Syntax(is_from_mapping=True)
         return infer_syntax(self.fields, self.calls, is_canonical=self.is_written_by_dscheck)
 
     @cached_property
     def units(self) -> Units:
-        """The units of the time columns. Raises HistoryError if one mixes units."""
         return infer_units(self.fields, self.roles.units)
 
     @cached_property
     def clock(self) -> Clock:
-        """The columns of times and durations, which give each row its interval."""
         return Clock(self.fields, self.units, self.is_from_mapping)
 
     @property
@@ -181,15 +164,12 @@ class Table:
         return self.format == "csv" and headers[:2] == ("process", "function") and has_own_roles
 
     def has(self, *roles: str) -> bool:
-        """Return whether each of the roles has a column."""
         return self.roles.columns.keys() >= set(roles)
 
     def headers(self, *roles: str) -> dict[str, str]:
-        """Return the header of each of these roles that has a column."""
         return {role: self.roles.header(role) for role in roles if self.has(role)}
 
     def without(self, role: str = "", *others: str) -> Table:
-        """Return a copy in which no column has these roles."""
         columns = {kept: index for kept, index in self.roles.columns.items() if kept not in (role, *others)}
         return replace(self, roles=replace(self.roles, columns=columns))
 
@@ -200,7 +180,6 @@ class Table:
         return replace(self, roles=replace(self.roles, columns=columns, units=units))
 
     def with_cells(self, cells: Mapping[str, Column]) -> Table:
-        """Return a copy in which the columns of these roles have other cells."""
         columns = list(self.columns)
         for role, column in cells.items():
             columns[self.roles.columns[role]] = column
@@ -246,7 +225,6 @@ class Table:
         return self.mark_given("result") | (not any(map(self.has, VALUE_ROLES)))
 
     def check_arguments(self, rows: Iterable[int] | Mask) -> None:
-        """Raise HistoryError if one of these rows is a write without an argument."""
         selected = np.zeros(len(self.lines), np.bool_)
         selected[rows if isinstance(rows, np.ndarray) else list(rows)] = True
         invalid = selected & self.calls.mark_writes() & ~self.mark_given("argument")
@@ -261,7 +239,7 @@ class Table:
             raise HistoryError(f"{self.calls.names[row]} has no argument", line=self.lines[row], fix=fix)
 
     def codes(self, role: str, values: Values) -> Codes:
-        """Return a role's values as their integer codes in `values`, or all NIL if no column has it."""
+        """Return a role's value codes, or all NIL if no column has it."""
         if not self.has(role):
             return np.full(len(self.lines), NIL, np.int64)
         return self.syntax.encode(self.fields[role], role, values)
@@ -271,7 +249,6 @@ class Table:
         return self.clock.times(role)
 
     def check_times(self) -> None:
-        """Raise HistoryError for mixed time zones, or for times that were or would be rounded."""
         check_times(self.fields, self.units)
 
     # The members below are for programs that use a table directly.

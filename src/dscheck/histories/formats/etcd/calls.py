@@ -1,7 +1,5 @@
 """Translate the records of etcd's `operations.json` and `watch.json` into calls of a `versioned-kv`.
 
-That is dscheck's data type for key-value stores with versions, conditions, leases and watches.
-
 >>> put = {"Type": "put-operation", "Put": {"Key": "a", "Value": {"Value": "1"}}}
 >>> request = {"Type": "txn", "Txn": {"OperationsOnSuccess": [put]}}
 >>> record = {"ClientId": 1, "Input": request, "Call": 10, "Return": 20}
@@ -12,8 +10,8 @@ etcd's `ModRevision`, the revision of a key's last change, becomes `version`. It
 writes since the key was created, becomes `writes`. The functions raise AttributeError, KeyError, TypeError or
 ValueError if a record is malformed.
 
-A *revision* is the store's counter of changes. In an argument, `at` is the revision to read or to compact at.
-In a result, `"exists": True` stands for a value that is present but not shown.
+In an argument, `at` is the revision to read or to compact at. In a result, `"exists": True` stands for a
+value that is present but not shown.
 """
 
 from __future__ import annotations
@@ -47,8 +45,6 @@ class Step(NamedTuple):
 
 
 class Call(NamedTuple):
-    """A request of a client, with its times and its line in the file."""
-
     process: Any
     request: Step
     start: int
@@ -90,7 +86,6 @@ def parse_operation(operation: Object, line: int) -> Call | None:
 
 
 def _parse_request(request: Object, response: Object | None) -> Step | None:
-    """Translate a request. `response` is None if its outcome is unknown."""
     acknowledgement: Object | None = None if response is None else {}
     match request["Type"]:
         case "range":
@@ -187,8 +182,7 @@ def _parse_range(request: Object, response: Object | None) -> Step:
 def parse_watch(watch: Object, name: str, lines: list[int]) -> Iterator[Call]:
     """Yield a call of the process `name` for each response with events or progress.
 
-    `lines` has the line of each response. *Progress* is a revision up to which all events have been
-    delivered.
+    `lines` has the line of each response. Progress is a revision up to which all events have been delivered.
     """
     request = watch["Request"]
     argument: Object = {"prefix" if request.get("WithPrefix") else "key": _get_text(request, "Key")}

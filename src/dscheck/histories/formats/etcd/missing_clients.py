@@ -7,13 +7,7 @@ are three signs of that:
 2. A response has an entry that no known request can have written.
 3. There is one client, and it saw a higher revision than its own writes can explain.
 
-With such a sign, the history gets an `Alternative`: a note that writes may be missing, because of which a
-violation is reported as undecided.
-
-A *report* is the folder that etcd's robustness tests write, with a folder `client-N` for each client. A
-`Call` is one request. Its *steps* are the operations of a transaction, or else the request itself. A
-*revision* is etcd's store-wide counter, which a writing request raises by at most 1. The `version` of an
-entry is the revision at which it was written.
+With such a sign, the history gets an `Alternative`, because of which a violation is reported as undecided.
 """
 
 from __future__ import annotations
@@ -30,7 +24,6 @@ _WRITES: Final = ("put", "delete", "revoke")
 
 
 def list_missing_clients(paths: Sequence[Path], calls: Sequence[Call]) -> tuple[Alternative, ...]:
-    """Return an alternative if there is a sign of clients whose files were not given."""
     sign = _find_unread_client(paths) or _find_foreign_write(calls) or _find_lone_client(calls)
     remedy = "give the report's folder, with the files of all clients"
     return (Alternative(f"writes that are missing: {sign}", remedy),) if sign else ()
@@ -84,5 +77,4 @@ def _may_write(call: Call) -> bool:
 
 
 def _get_revision(call: Call) -> int:
-    """Return the store's revision in the response, or 0 if there is none."""
     return int((call.request.result or {}).get("revision", 0))

@@ -11,14 +11,6 @@ do not expire.
 The reader makes two histories. The one that it returns has only plain reads and writes, if the calls allow
 that. Its field `versioned` builds the complete one, of the data type `versioned-kv`, in which that result is
 `{"value": "1", "version": 2, "revision": 3}`.
-
-A `Call` is a parsed request or watch response: its process, its (function, argument, result), its two times
-and its line. Its result is None after an error. Its *steps* are the operations of a transaction, or else the
-request itself.
-
-An *omission* is an entry in the report for something that was not checked. An `Alternative` is another way to
-interpret the input. Here it says that the files of some clients seem to be missing. Their writes might
-explain a violation, which is then reported as undecided.
 """
 
 from __future__ import annotations
@@ -65,7 +57,6 @@ _RESPONSE_START: Final = "    {"
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return the confidence, from 0 to 100, that the file has this format. `head` is its first 64 KiB."""
     first = next(parse_first_objects(head), {})
     request = first.get("Input")
     has_fields = first.keys() >= _FIELDS and isinstance(request, dict) and "Type" in request
@@ -84,12 +75,10 @@ def select_report_files(paths: Sequence[Path]) -> list[Path]:
 
 
 def read(path: Path) -> History:
-    """Read the file. Raises HistoryError, with the line, if it is malformed."""
     return read_many([path])
 
 
 def read_many(paths: Sequence[Path]) -> History:
-    """Read the files of a report's clients."""
     is_split, watch_numbers = len(paths) > 1, count(1)
     name = find_common_folder(paths).name if is_split else paths[0].name
     records = [
@@ -112,16 +101,11 @@ def read_many(paths: Sequence[Path]) -> History:
 
 
 def _locate(history: History, files: Sequence[Path]) -> History:
-    """Give each operation its file and its line within that file.
-
-    If there are several files, `read_many` has added a different large offset to the lines of each, so that
-    one number identifies both. This undoes that.
-    """
+    """Decode the file of each operation from its line number, if there are several files."""
     return unpack_lines(history, files) if len(files) > 1 else history
 
 
 def _iter_calls(path: Path, line_offset: int, watch_numbers: Iterator[int]) -> Iterator[Call | None]:
-    """Yield the calls of a file, and None for each request that cannot affect a key."""
     try:
         records = read_objects(path)
     except HistoryError as error:

@@ -6,10 +6,6 @@ becomes `put(a, x)`. Revisions and conditions are ignored, and a transaction con
 taken. Ranges, reads of a past revision, watches, and keys that ever had a lease are left out.
 
 The data type `kv` uses this history, and so do the consistency levels that `versioned-kv` does not have.
-
-A `Step` is a request or one operation inside a transaction, as (function, argument, result). Its result is
-None if there was no response. `call.list_steps()` returns the steps that ran; without a response, those of
-both branches. A `Micro` is a step reduced to (kind, key, value), where the kind is "r", "w" or "delete".
 """
 
 from __future__ import annotations
@@ -52,7 +48,6 @@ def build_values_only(builder: Builder, calls: Sequence[Call]) -> History | None
             handle = builder.invoke(process, _FUNCTIONS[kind], argument, key=key, at=start, line=line)
         else:
             handle = builder.invoke(process, "txn", at=start, line=line, micro=micro)
-        # INFO is the unknown outcome: the operation may or may not have taken effect.
         builder.respond(handle, result, outcome=INFO if request.result is None else OK, at=end)
     return with_account(builder.build(), left_out=_list_omissions(steps, leased))
 
@@ -83,7 +78,6 @@ def _to_micro(step: Step) -> Micro | None:
 
 
 def _list_omissions(steps: Sequence[Step], leased: set[str]) -> list[Omission]:
-    """List what the reduction has left out. `may_hide` marks what could hide a violation."""
     keyless = sum(step.function in ("grant", "revoke", "compact") for step in steps)
     reads = sum(step.function in ("get", "range") and _to_micro(step) is None for step in steps)
     on_leased = sum(key in leased for _, key, _ in filter(None, map(_to_micro, steps)))

@@ -6,13 +6,6 @@
 
 `verb` has few distinct texts, and they contain the names of functions that dscheck knows. So it becomes the
 function, and the draft's table FUNCTIONS translates `SetValue` to `set`, and `GetValue` to `get`.
-
-A *draft* is generated Python code that turns a log's records into operations. It is written from `Guesses`,
-which `guess_calls` is the first to fill. A *text* is a cell as a string, and a *row* is the index of a
-record. Some logs have two records for each operation, its call and its return: these are *events*.
-
-`guesses.assign` gives a *role*, such as "function", to the field with the highest score. A false score, such
-as (), rules a field out. `field.role` is only what the field's name suggests.
 """
 
 from __future__ import annotations
@@ -48,15 +41,12 @@ _MAX_TEXTS_PER_FUNCTION: Final = 3
 _MAX_VARIETY: Final = 8
 """Beyond this many distinct functions, a field is no more likely to be the function."""
 _SAMPLED_ROWS: Final = 20
-"""This many cells of a field are examined for micro-operations."""
 
 
 def guess_calls(guesses: Guesses) -> None:
     """Find the function and the records of each operation.
 
-    For each operation, `call_rows` gets the row of its call, and `return_rows` that of its return. They are
-    the same unless events are found. A log of transactions needs no function if a field lists their *steps*
-    or micro-operations, such as `["r", "x", 1]`. That field gets the role "micro".
+    A log of transactions needs no function if a field lists their micro-operations, such as `["r", "x", 1]`.
     """
     rows = range(guesses.sample.size)
     steps = guesses.assign("micro", _score_steps)
@@ -84,7 +74,6 @@ def _find_whole_phrase(word: Field, guesses: Guesses) -> Field:
 
 
 def _find_calls(guesses: Guesses, function: Field) -> None:
-    """Translate the texts of this field, and take the records with a translated text as calls."""
     if guesses.store:
         name_commands(guesses, guesses.store)
     else:
@@ -113,7 +102,6 @@ def _guess_unnamed_events(guesses: Guesses) -> bool:
 
 
 def _score_steps(field: Field) -> bool:
-    """Return whether the cells are lists of micro-operations."""
     values = [
         parse_value(cell)
         for cell, text in zip(field.cells[:_SAMPLED_ROWS], field.texts, strict=False)
@@ -168,7 +156,6 @@ def _score_function(field: Field) -> tuple[float, ...]:
 
 
 def _score_transaction(field: Field, guesses: Guesses) -> bool:
-    """Return whether the field is named like a transaction's id, and several calls share one."""
     is_named = field.role == "transaction" or bool(field.name_words & TRANSACTION_ABBREVIATIONS)
     is_shared = (
         len(set(field.texts_at(guesses.call_rows))) < len(guesses.call_rows) and "event" not in guesses.roles

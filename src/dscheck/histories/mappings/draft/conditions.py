@@ -8,10 +8,6 @@
 Only writes have `if_old`, and it repeats a value that another write gave the key. So the draft turns the
 second write into `cas(a, b)`, with the result in `done`. A field that always says "only if absent", such as
 `mode=NX`, is a condition too.
-
-The *draft* is the mapping that `--draft-mapping` writes, and `Guesses` has what is known of the log so far.
-Its `roles` are the fields with a known meaning, such as "key" or "outcome", and its `call_rows` are the
-records of the operations. A *row* is the index of a record, and a *text* is a cell as a string.
 """
 
 from __future__ import annotations
@@ -30,15 +26,10 @@ _MOSTLY: Final = 0.75
 
 
 def guess_condition(guesses: Guesses) -> None:
-    """Find a field that only writes have, and that holds values of other writes or says "if absent".
-
-    Unless the cells confirm the guess, it becomes a question that keeps the verdict undecided.
-    """
-    # `name` is the plain write, such as `put`, and `argument` is the source of the value that it writes.
+    """Find a field that only writes have, and that holds values of other writes or says "if absent"."""
     name = next((name for name, function in guesses.meanings.items() if function.overwrites), None)
     argument = guesses.arguments.get(name or "")
-    # No guess is made if calls and returns are separate records, which the role "event" distinguishes, or if
-    # the log has been recognised as that of a `store` with versions, conditions or expiry.
+    # No guess is made if calls and returns are separate records, or if the log is that of a versioned store.
     if name is None or not isinstance(argument, Field) or "event" in guesses.roles or guesses.store:
         return
     writes = [row for row, other in zip(guesses.call_rows, guesses.functions, strict=True) if other == name]
@@ -78,7 +69,6 @@ def _says_if_absent(field: Field, writes: Sequence[int]) -> bool:
 
 
 def _holds_expected_values(field: Field, argument: Field, writes: Sequence[int]) -> bool:
-    """Return whether the field repeats written values, and not just that of its own write."""
     if all(field.texts[row] in ("", argument.texts[row]) for row in writes):
         return False
     written, values = set(collect_values(argument, writes)), collect_values(field, writes)
@@ -103,7 +93,6 @@ def _are_values_of_own_key(field: Field, argument: Field, writes: Sequence[int],
 
 
 def _is_flag(field: Field, rows: Sequence[int]) -> bool:
-    """Return whether the field is filled in most of these rows, and only with true or false."""
     return field.share_filled(rows) > 0.5 and _collect_texts(field, rows) <= FLAG_TEXTS
 
 

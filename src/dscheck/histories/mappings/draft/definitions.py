@@ -1,10 +1,8 @@
 """Write the tables and the helper functions that precede a draft mapping, and that the user may edit.
 
-    FUNCTIONS = {
-        "Set": "set",
-    }
-
-Each table translates the *texts* of a field, which are its cells as strings. The functions here yield lines.
+FUNCTIONS = {
+    "Set": "set",
+}
 """
 
 from __future__ import annotations
@@ -51,7 +49,6 @@ def _iter_functions(guesses: Guesses) -> Iterator[str]:
 
 
 def _iter_skipped(field: Field, rows: Sequence[int]) -> Iterator[str]:
-    """Yield the list of the texts that records without a known function have in its place."""
     texts = dict.fromkeys(field.cells[row] if field.is_text else str(field.cells[row]) for row in rows)
     yield "# The records that are passed over. None of them may be an operation."
     yield from ("SKIPPED = [", *(f"    {quote(text)}," for text in texts), "]", "")
@@ -71,7 +68,6 @@ def _iter_outcomes(guesses: Guesses) -> Iterator[str]:
 
 
 def _iter_flags(flags: Mapping[str, bool | None]) -> Iterator[str]:
-    """Yield the table of the results that are words for yes or no, such as "granted"."""
     yield "# Whether a call with this result succeeded, found its element, or changed something."
     yield "RESULTS = {"
     for text, meant in flags.items():

@@ -1,14 +1,4 @@
-"""Draft a mapping for a log: guess what its fields mean, write the code, and try it on the whole log.
-
-A *mapping* is a Python function that turns a record of a log into operations. `draft_mapping` is the entry
-point, which `dscheck verify --draft-mapping` calls. It guesses from a *sample*, the log's first records, and
-collects the results in a `Guesses`: the *role* of each field, such as "function" or "process", and the fields
-of each function's argument and result. A field's *texts* are its cells as strings, indexed by record.
-
-The result has *questions* of two kinds. Those in `Guesses.questions` only ask the user to confirm a guess.
-Those in `Guesses.unanswered` are written into the `@mapping` decorator, and keep the verdict undecided until
-the user removes them.
-"""
+"""Draft a mapping for a log: guess what its fields mean, write the code, and try it on the whole log."""
 
 from __future__ import annotations
 
@@ -41,10 +31,7 @@ from dscheck.histories.vocabulary import use_vocabulary
 
 
 class Draft(NamedTuple):
-    """A drafted mapping, and what the user should check in it."""
-
     source: str
-    """The content of a Python file with the mapping."""
     questions: Sequence[str]
     """Those that stand in the way of a verdict come first."""
     obstacles: int = 0
@@ -73,7 +60,7 @@ def draft_mapping(
     # might be taken for a duration, or a version for a value.
     if store := find_store(guesses):
         guesses = _make_guesses(Guesses(sample, store))
-    check_later_records(guesses)  # those after the sample
+    check_later_records(guesses)
     code, unread = write_code(guesses)
     problems, field_doubts = _try_code(code, paths, options, interpret)
     if field_doubts:
@@ -85,7 +72,7 @@ def draft_mapping(
 
 
 def _make_guesses(guesses: Guesses) -> Guesses:
-    # The order matters: each step chooses among the fields that the earlier ones left unassigned.
+    # The order matters: each stage chooses among the fields that the earlier ones left unassigned.
     guess_calls(guesses)
     split_argument_lists(guesses)
     guess_outcome(guesses)
@@ -113,12 +100,6 @@ def _try_code(
     code: str, paths: Sequence[Path], options: ReadOptions, interpret: Interpret | None
 ) -> tuple[list[str], list[str]]:
     """Run the mapping on the whole log, and return two lists of sentences for the user.
-
-    Reading a history can leave two kinds of uncertainty, each with a *remedy*, the advice to the user:
-
-    * A *doubt*, such as a field that was not read, makes the verdict undecided.
-    * An *alternative* is another way to read the log, under which `verify` checks the history again. If it
-      lists doubts, a pass of that second check clears them. If it lists none, it may explain a violation.
 
     The first list has the errors, the doubts, and the alternatives that may explain a violation. The second
     repeats the doubts about unread fields that no alternative can clear, so that the draft lists them as
@@ -167,7 +148,6 @@ def _guess_copies(guesses: Guesses) -> None:
     originals = [source.texts_at(rows) for source in sources if isinstance(source, Field)]
     for field in guesses.list_unassigned():
         texts = field.texts_at(rows)
-        # A group is a field whose parts are fields too, and are tested by themselves.
         if field.is_group or len(set(texts)) < 2 or not all(texts):
             continue
         # If each client uses a key of its own, the key corresponds to the client too, but is not harmless.
@@ -195,5 +175,4 @@ def _is_size_of_result(field: Field, guesses: Guesses) -> bool:
 
 
 def _correspond(texts: list[str], others: list[str]) -> bool:
-    """Return whether the two determine each other, and repeat too often for that to be chance."""
     return determines(texts, others) and determines(others, texts) and len(set(texts)) <= len(texts) / 2

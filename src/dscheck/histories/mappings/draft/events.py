@@ -6,20 +6,12 @@
     c1    response  put
     c2    response  get  1
 
-`dir` has a word for calls and one for returns, so it is the *event* field. `conn` is the *link*: each return
-follows a call with the same text there. `guess_events` recognises the event field by its words. If they are
-unknown, `find_alternation` recognises it by the way its texts alternate. A *row* is the index of a record.
+`dir` has a word for calls and one for returns, so it is the event field. `conn` is the *link*: each return
+follows a call with the same text there. The event field is recognised by its words or, if they are unknown,
+by the way its texts alternate.
 
-This is one step in drafting a mapping, the function that turns a log's records into operations. Terms:
-
-* A `Field` is a column of the `Sample`, the log's first records. Its `texts` are its cells as strings, with
-  "" for an empty one. Its `path` is the names or positions that lead to it in a record. It `is_group` if its
-  parts are fields too.
-* A *role* is what a field means to an operation. `field.role` is the role that its name suggests, such as
-  "process", or "call" for the id of a call. `guesses.roles` has the fields that were chosen so far.
-* A *function* is the name of an operation, such as `put`.
-* `guesses.call_rows` starts as the records that have a function, here all four. `use_events` reduces it to
-  the calls, [0, 1], and sets `guesses.return_rows` to their returns, [2, 3].
+`guesses.call_rows` starts as the records that have a function, here all four. `use_events` reduces it to the
+calls, [0, 1], and sets `guesses.return_rows` to their returns, [2, 3].
 """
 
 from __future__ import annotations
@@ -47,7 +39,6 @@ class Events(NamedTuple):
     """One way to pair the records of a log."""
 
     field: Field
-    """It distinguishes invocations from returns."""
     call_words: list[str]
     return_words: list[str]
     link: Field
@@ -57,7 +48,6 @@ class Events(NamedTuple):
 
 
 def guess_events(guesses: Guesses) -> bool:
-    """Look for a field with words such as `call` and `return`. Return whether its records pair up."""
     if (event := _choose_event(guesses)) is None:
         return False
     calls, returns = _split_event_words(event, guesses)
@@ -74,8 +64,7 @@ def guess_events(guesses: Guesses) -> bool:
 def question_unpaired_events(guesses: Guesses) -> None:
     """Add a question if a field has the words of calls and returns, although no link pairs them.
 
-    The user sees the question in the draft. If records with the word of a return are being taken as
-    operations, the guess is not evident, and there is no verdict until the question is answered.
+    The guess is not evident if records with the word of a return are being taken as operations.
     """
     if event := _choose_event(guesses):
         _, returns = _split_event_words(event, guesses)
@@ -84,7 +73,6 @@ def question_unpaired_events(guesses: Guesses) -> None:
 
 
 def use_events(guesses: Guesses, events: Events) -> None:
-    """Enter the pairs in the guesses. The link becomes the process or the id of a call."""
     event, link = events.field, events.link
     guesses.call_words, guesses.return_words = events.call_words, events.return_words
     guesses.call_rows = [row for row in guesses.call_rows if event.texts[row] in events.call_words]
@@ -125,7 +113,6 @@ def find_alternation(sample: Sample, function: Field, names: Mapping[str, str]) 
 
 
 def _iter_alternations(sample: Sample, event: Field) -> Iterator[Events]:
-    """Yield each way to pair the records if one text of `event` marks the calls, and any other a return."""
     for word, count in Counter(event.texts).items():
         if count < _MIN_PAIRS or not _MIN_CALL_SHARE * sample.size < count < _MAX_CALL_SHARE * sample.size:
             continue
@@ -211,7 +198,6 @@ def _split_event_words(field: Field, guesses: Guesses) -> tuple[list[str], list[
 
 
 def _score_event(field: Field, guesses: Guesses) -> int:
-    """Score a field by its number of event words; 0 unless it marks about as many returns as invocations."""
     if len(set(field.texts)) > MAX_WORDS:
         return 0
     calls, returns = _split_event_words(field, guesses)

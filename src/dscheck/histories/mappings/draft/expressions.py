@@ -1,14 +1,10 @@
 """Write the expressions of a draft mapping: literals, comments, and the code that reads a field of a record.
 
-A *draft mapping* is generated Python code that turns the records of a log into operations. For the record
-`{"request": {"key": "x", "value": "1"}}`, it has lines such as these:
+For the record `{"request": {"key": "x", "value": "1"}}`, a draft has lines such as these:
 
     request = fields_of(record, "request")     one of the `assignments`: a field with parts gets a variable
-    request.get("key")                         from `write_access`; a field's content is its *cell*
+    request.get("key")                         from `write_access`
     parse_value(request.get("value"))          from `write_value`, which turns the string "1" into a number
-
-`Guesses` says which field is the key, an argument, a result and so on. A `Source` is the field of an argument
-or a result, or a tuple or a dict of such fields.
 
 The draft is executed, so text from the log may enter it only through `quote`, through `format_comment`, or as
 the name of a variable, which keeps only ASCII letters, digits and underscores.
@@ -30,7 +26,6 @@ from dscheck.histories.mappings.draft.sample import Field
 from dscheck.histories.mappings.fields import FieldPath, parse_value
 
 _WIDTH: Final = 100
-"""The width of the comments in a draft."""
 _RESERVED_NAMES: Final = (
     "record function argument result status message field fields mapping fields_of parse_value parse "
     "read_record all str int float cell calls parse_tag is_true events"
@@ -45,7 +40,6 @@ def quote(value: Any) -> str:
 
 
 def quote_all(values: Iterable[Any]) -> str:
-    """Return a Python literal of a tuple."""
     items = list(map(quote, values))
     return f"({items[0]},)" if len(items) == 1 else f"({', '.join(items)})"
 
@@ -55,21 +49,16 @@ def format_comment(text: str, first: str = "# ", following: str = "# ") -> list[
 
 
 class FieldAccess:
-    """Writes the expressions that read fields, and keeps track of the fields and variables that they use."""
-
     def __init__(self, guesses: Guesses) -> None:
         self._guesses = guesses
         self._variables: dict[FieldPath, str] = {(): "record"}
-        """For each field that has a variable, by its path, the name of that variable."""
         self.assignments: list[str] = []
         """The lines that set variables, with which the body of the mapping begins."""
         self._used: list[Field] = []
-        """The fields that the code reads."""
         self.nulls = self._find_nulls()
         """If there are any, the draft defines `parse`, a `parse_value` that also turns these into None."""
 
     def _name_variable(self, path: FieldPath) -> str:
-        """Return the variable that holds the parts of a field."""
         if path not in self._variables:
             owner = self._name_variable(path[:-1])
             name = re.sub(r"\W+", "_", str(path[-1]), flags=re.ASCII).strip("_").lower()[:30]
@@ -147,7 +136,6 @@ class FieldAccess:
         If some write has such a string as its argument, it is a real value, and is not included.
         """
         guesses = self._guesses
-        # `functions` and `call_rows` have one item for each call: its function, and the row of its record.
         written = {
             source.cells[row]
             for name, row in zip(guesses.functions, guesses.call_rows, strict=True)

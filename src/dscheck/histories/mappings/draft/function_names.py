@@ -5,11 +5,8 @@
     GetValue    get
     LPUSH       push_front
 
-A *text* is a cell as a string, and the parameter `function` is the field that has these texts. A name's
-*meaning* is a `Function`, which declares what it takes, returns and does in some data type.
-
-`name_functions` stores the translation in `guesses`, from which the table FUNCTIONS of a mapping is written.
-A question in `guesses.unanswered` keeps the verdict undecided, and one in `guesses.questions` is a comment.
+The parameter `function` is the field that has these texts. The draft's table FUNCTIONS is written from the
+result.
 """
 
 from __future__ import annotations
@@ -45,7 +42,6 @@ _ARGUMENT_FORMS: Final = {
     ArgumentKind.OLD_AND_NEW: "(old value, new value)",
     ArgumentKind.TRANSFER: '{"from": ..., "to": ..., "amount": ...}',
 }
-"""How the comments of a draft show each kind of argument."""
 _CONDITIONAL_FORMS: Final = (
     'put_if_absent(value) -> True or False, and with datatype="versioned-kv" put({"value": ..., "if_value" '
     'or "if_version": ..., or "if_absent": True}) -> True or False'
@@ -53,7 +49,6 @@ _CONDITIONAL_FORMS: Final = (
 
 
 def name_functions(guesses: Guesses, field: Field) -> None:
-    """Translate each text of the function's field into the name of a function."""
     texts = list(dict.fromkeys(filter(None, field.texts)))
     names = {text: name for text in texts if (name := find_function(drop_shared_words(text, texts)))}
     names |= {
@@ -95,7 +90,6 @@ def _add_unknown_texts(guesses: Guesses, field: Field, texts: list[str], names: 
 
 
 def _rename_to_one_type(guesses: Guesses, names: dict[str, str]) -> dict[str, str]:
-    """Return the names, changed to those of a store if no data type has them all."""
     if not guesses.datatype and (renamed := _fit_to_store(set(names.values()))):
         names = {text: renamed[name] for text, name in names.items()}
         # Reading `insert` as a write loses nothing. But if all meanings of a renamed function do more than
@@ -127,7 +121,6 @@ def _fit_to_store(names: set[str]) -> dict[str, str]:
 
 
 def _exceeds_plain_access(function: Function) -> bool:
-    """Return whether a function does more than a read, a write or a deletion of a store."""
     return function.argument is ArgumentKind.AMOUNT or (function.needs_result and not function.is_read_only)
 
 
@@ -142,7 +135,6 @@ def split_function(text: str) -> tuple[str, list[str]]:
     >>> split_function("kv.GetItem"), split_function("LPUSH"), split_function("listening")
     (('get', ['kv', 'item']), ('push_front', []), ('', []))
     """
-    # The user's option `functions` takes precedence.
     if given := current_vocabulary().functions.get(text.lower()):
         return given, []
     words = split_name(text[-MAX_NAME_CHARS:])
@@ -174,7 +166,6 @@ def drop_shared_words(text: str, texts: Collection[str]) -> str:
 
 
 def _returns_lists(text: str, function: Field, guesses: Guesses) -> bool:
-    """Return whether some field is a list in most records with this text, and in no others."""
     rows = {row for row, other in enumerate(function.texts) if other == text}
     for field in guesses.sample.fields:
         lists = {row for row, cell in enumerate(field.cells) if isinstance(parse_value(cell), list | tuple)}

@@ -4,22 +4,11 @@
     0    invoke  get
     1    ok      get  5
 
-A *row* is the index of a record in the sample, and a *text* is a cell as a string. These two records are one
-operation, so `call_rows` becomes [0] and `return_rows` [1]. `roles` gets the field `op` as "function" and
-`type` as "event", and `results` gets the field `data` for "get".
+These two records are one operation, so `call_rows` becomes [0] and `return_rows` [1]. `roles` gets the field
+`op` as "function" and `type` as "event", and `results` gets the field `data` for "get".
 
-Each step of `drafting` fills some attributes. It chooses among the fields that `list_unassigned` still has,
-usually by giving `assign` a function that scores a field.
-
-Terms:
-
-* A *mapping* is a Python function that turns each record into an operation (`Op`), or into one of its two
-  *events* (`Invoke` and `Return`). The *draft* is its generated source code, which the user then reviews.
-* A `Field` is a column of the sample. In nested records, its `path` has the names that lead to it.
-* A field's *role* is the part of an operation that it supplies, such as "function", "key" or "outcome". "The
-  function's field" is the field with the role "function", and likewise for the other roles.
-* A *function* of the log is the name of an operation, such as `get`.
-* A *question* asks the user to confirm a guess.
+A stage chooses among the fields that `list_unassigned` still has, usually by giving `assign` a function that
+scores a field.
 """
 
 from __future__ import annotations
@@ -65,9 +54,7 @@ class Messages(NamedTuple):
 
     field: Field
     offset: str
-    """The name of the offset in each object."""
     value: str
-    """The name of the value in each object."""
 
 
 class Statement(NamedTuple):
@@ -75,7 +62,6 @@ class Statement(NamedTuple):
 
     field: Field
     functions: tuple[str, ...]
-    """The functions to which the code applies."""
     code: str
     """Python code, in which `cell` is the field's value. If it is empty, the user has to write the line."""
     question: str
@@ -113,8 +99,6 @@ def choose_field(fields: Iterable[Field], score: Callable[[Field], Any]) -> Fiel
 
 @dataclass
 class Guesses:
-    """The meaning of a sample's fields, as far as it has been guessed."""
-
     sample: Sample
     store: Store | None = None
     """Set if the log is that of a key-value store with versions, conditions or expiry."""
@@ -129,9 +113,7 @@ class Guesses:
     meanings: dict[str, Function] = field(default_factory=dict)
     """For each function that a built-in data type has: what it takes, returns and does."""
     call_words: list[str] = field(default_factory=list)
-    """The texts of the event's field that mark an invocation."""
     return_words: list[str] = field(default_factory=list)
-    """The texts of the event's field that mark a completion."""
     outcomes: dict[str, str] = field(default_factory=dict)
     """The meaning of each text of the outcome's field, such as "fail". Empty if all are known statuses."""
     call_rows: list[int] = field(default_factory=list)
@@ -143,9 +125,7 @@ class Guesses:
     units: dict[str, str] = field(default_factory=dict)
     """The options `time_unit` and `duration_unit` of `@mapping`."""
     arguments: dict[str, Source] = field(default_factory=dict)
-    """The source of each function's argument."""
     results: dict[str, Field] = field(default_factory=dict)
-    """The field of each function's result."""
     flags: dict[str, bool | None] = field(default_factory=dict)
     """The truth value of each result that is a word for yes or no, such as "granted"; None if unknown."""
     flag_functions: list[str] = field(default_factory=list)
@@ -186,26 +166,19 @@ class Guesses:
         return [self.function_names[text] for text in self.roles["function"].texts_at(self.call_rows)]
 
     def iter_operations(self) -> Iterator[tuple[str, int, int]]:
-        """Yield the function of each operation, the record of its call, and the record of its return."""
         return zip(self.functions, self.call_rows, self.return_rows, strict=True)
 
     def add_question(self, question: str, *, is_evident: bool) -> None:
-        """Add a question about a guess.
-
-        Unless the guess is evident, there is no verdict until it is answered.
-        """
         if is_evident:
             self.questions.append(question)
         else:
             self.unanswered.append(question)
 
     def fits_type(self, datatype: str) -> bool:
-        """Return whether a data type has all the functions."""
         names = set(self.function_names.values())
         return bool(names) and len(match_functions(names, datatype)) == len(names)
 
     def iter_value_fields(self) -> Iterator[Field]:
-        """Yield the fields of the arguments and the results."""
         for source in (*self.arguments.values(), *self.results.values()):
             if isinstance(source, Field):
                 yield source
@@ -213,10 +186,7 @@ class Guesses:
                 yield from source.values() if isinstance(source, Mapping) else source
 
     def list_unassigned(self) -> list[Field]:
-        """Return the fields that have no meaning yet, and neither contain nor are part of one that has.
-
-        A field of lists `is_split` if its items have become fields of their own. Only those are candidates.
-        """
+        """Return the fields that have no meaning yet, and neither contain nor are part of one that has."""
         taken = [*self.roles.values(), *self.iter_value_fields()]
         if self.store:
             taken += self.store.fields.values()

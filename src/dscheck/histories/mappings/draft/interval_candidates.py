@@ -6,10 +6,7 @@
 
 Each pair of times, and each time with each duration in each possible unit, is a `Candidate`. Here the second
 ranks higher, because the calls of the client `c1` do not overlap. Other evidence is the names of the fields,
-and that most logs are in the order of completion. The thresholds and the order of the criteria are heuristic.
-
-A `Series` is a field parsed as times (a *clock*) or as durations. It has `numbers`, their resolution `step`,
-and the `units` that they may have. It `is_named` if its name or its form shows what it is.
+and that most logs are in the order of completion. The order of the criteria is heuristic.
 """
 
 from __future__ import annotations
@@ -53,14 +50,13 @@ class ClientSign(IntEnum):
     """How strongly a field's name or form suggests that it identifies the client."""
 
     OTHER = 0
-    """Not at all."""
     ADDRESS = 1
     """Several clients may share one."""
     CLIENT = 2
 
 
 class Candidate(NamedTuple):
-    """A candidate: the interval of each operation in ns, if two fields have certain roles and units."""
+    """The interval of each operation in ns, if two fields have certain roles and units."""
 
     series: dict[str, Series]
     """By role: two of invoked, returned and duration."""
@@ -89,7 +85,6 @@ class Candidate(NamedTuple):
 
     @property
     def fitting_names(self) -> int:
-        """The number of its fields whose names fit their roles."""
         return sum(
             series.is_named if role == "duration" else bool(series.field.name_words & ROLE_WORDS[role])
             for role, series in self.series.items()
@@ -185,7 +180,6 @@ def rank_candidate(candidate: Candidate, groups: ClientsByField) -> _Rank | None
 
 
 def has_plausible_concurrency(candidate: Candidate, scale: float = 1) -> bool:
-    """Return whether not too many operations run at once, if the durations are multiplied by `scale`."""
     return scale * candidate.concurrency <= min(_MAX_CONCURRENCY, len(candidate.starts))
 
 

@@ -10,10 +10,6 @@ overlap the second. As the end, it makes the calls follow each other. So it is t
 
 `guess_times` takes the best of the `interval_candidates`, and stores it in `guesses`, from which a mapping is
 written. `time_questions` adds a question wherever that choice lacks evidence.
-
-A *field* is a column of the log, and its *texts* are its cells as strings. A *role* is what a field means,
-such as "invoked" or "process". A `Series` is a field parsed as times or as durations, and a *clock* is a
-series of times.
 """
 
 from __future__ import annotations
@@ -57,7 +53,6 @@ _MIN_CONCURRENT: Final = 0.3
 
 
 def guess_times(guesses: Guesses) -> None:
-    """Find the times of the operations or events, and then the process."""
     rows, fields = guesses.call_rows, guesses.list_unassigned()
     guesses.intervals = list(zip(rows, guesses.return_rows, strict=True))
     clocks = [clock for field in fields if (clock := parse_clock(field, rows))]
@@ -132,7 +127,6 @@ def _guess_process(guesses: Guesses, groups: ClientsByField, intervals: Candidat
     )
 
     def score(field: Field) -> tuple[Any, ...]:
-        """Return the criteria by which a field is preferred, the most important first; () rules it out."""
         texts = field.texts_at(rows)
         count, name = len(set(texts)), classify_client_name(field)
         is_sequential = (

@@ -8,22 +8,7 @@
 The evidence is that a read shares its key with the write of the value that it returns. The read of 1 shares
 `slot` with that write, but not `zone`. So `slot` may be the key, and `zone` is not.
 
-`guess_key` is the entry point, and runs once the values are known. A guess with little evidence becomes a
-question in `guesses.unanswered`, which keeps the verdict undecided. An *evident* guess becomes only a comment
-for the user. The numeric thresholds are heuristics.
-
-Terms:
-
-* A `Field` is a column of a sample of the log. Its `texts` are its cells as strings, with "" for an empty
-  one. Objects, URLs and lines of text are split into further fields, and are then called *groups*. A field's
-  `path` leads to it: in the URL `/kv/x`, the field with the path ("url", 1) has the text "x".
-* A *role* is what a field means to an operation, such as "key". `guesses.roles` has the field of each role
-  so far. `guesses.assign` gives a role to the unused field with the highest score; false or () rules one out.
-* An operation has a record for its call and one for its return, which may be the same. `call_rows` and
-  `return_rows` have their indices. `iter_operations` yields the function's name with both indices.
-* By the name of a function, `guesses.arguments` and `guesses.results` have the fields of its values.
-  `guesses.meanings` has its declaration, if it is a function of a built-in data type.
-* `determines(a, b)` is true if the records that agree in `a` also agree in `b`.
+`guess_key` needs the arguments and results to be known.
 """
 
 from __future__ import annotations
@@ -48,9 +33,7 @@ _MANY_READS: Final = 8
 
 
 def guess_key(guesses: Guesses) -> None:
-    """Find the key, if no field is named so, and add a question if the data cast doubt on it."""
     is_named = "key" in guesses.roles
-    # Take the field that is named as the key, or else one with good evidence, or else any that may be it.
     likely = guesses.roles.get("key") or guesses.assign("key", lambda field: _score_key(field, guesses))
     key = likely or guesses.assign("key", lambda field: _may_be_key(field, guesses))
     if key is None:
@@ -146,7 +129,6 @@ def _is_named(field: Field, guesses: Guesses) -> bool:
 
 
 def is_crossed_by_values(field: Field, guesses: Guesses) -> bool:
-    """Return whether values are written under one text of the field and read under another: it is no key."""
     return not _is_consistent(*_pair_with_values(field, guesses))
 
 
@@ -172,7 +154,6 @@ def _score_key(field: Field, guesses: Guesses) -> tuple[Any, ...]:
 
 
 def _may_be_key(field: Field, guesses: Guesses) -> bool:
-    """Return whether the field may be the key: the values allow it, and its name or the reads suggest it."""
     if not _groups_calls(field, guesses) or is_crossed_by_values(field, guesses):
         return False
     if is_key_header(field.name_words) or _is_first_operand(field, guesses):
@@ -217,7 +198,6 @@ def _pair_with_values(field: Field, guesses: Guesses) -> tuple[set[tuple[str, st
 
 
 def _is_consistent(written: set[tuple[str, str]], read: Sequence[tuple[str, str]]) -> bool:
-    """Return whether nearly all reads have a pair of a value and a key that was written."""
     return sum(pair in written for pair in read) >= _MOSTLY * len(read)
 
 

@@ -1,8 +1,5 @@
 """Search the rest of a log for results of a form that its first records lack.
 
-A *draft* is the generated code of a mapping, which turns each record into an operation. It is made from the
-*sample*, the first records of the log. A *question* in the draft asks the user to confirm a guess.
-
     op   data
     put  v1
     get  v1
@@ -10,20 +7,11 @@ A *draft* is the generated code of a mapping, which turns each record into an op
     get  (nil)
 
 A draft that was made from the first two records would take `(nil)` for a value. Likewise, it would ignore the
-reply `FAILED` of a write that always replied `OK` in the sample. So each new *form* of a result becomes a
-question, which keeps the verdict undecided. Words with digits all have one form, so `v2` is nothing new.
+reply `FAILED` of a write that always replied `OK` in the sample. So each new form of a result becomes an
+unanswered question. Words with digits all have one form, so `v2` is nothing new.
 
-Unknown functions, statuses and fields need no such search, since the draft's code notices them itself.
-
-`Guesses` has what was inferred from the sample. A `Field` is a column of the sample, with a cell for each
-*row* (record), and a `path` by which `find_cell` finds it in a later record. These attributes are used here:
-
-    roles                    the field that gives the "function", the "outcome", and so on. There is an
-                             "event" field if a call and its return are separate records.
-    function_names           the function that each text in the function's field stands for
-    arguments, results       by function, the field of its argument and the field of its result
-    call_rows, return_rows   for each operation, the row of its call and of its return; they may be the same
-    messages                 set if the results are lists of polled messages, which are not searched
+Unknown functions, statuses and fields need no such search, since the draft's code notices them itself. The
+lists of messages that polls return are not searched.
 """
 
 from __future__ import annotations
@@ -45,13 +33,10 @@ _NUMBERED: Final = re.compile(r"(?<!\w)(?!0$)[^\W\d]*+\d\w*+")
 
 
 class _Form(NamedTuple):
-    """The form of a value that a function had in a field."""
-
     function: str
     """The text in the function's field. It is empty for a return record that names no function."""
     field: Field
     text: str
-    """The value, as `_mask` returns it."""
 
 
 def check_later_records(guesses: Guesses) -> None:
@@ -107,7 +92,6 @@ def check_later_records(guesses: Guesses) -> None:
 
 
 def _iter_values(cell: Any) -> Iterator[str]:
-    """Yield the value of a cell as text, or each item of a list; "" for nil."""
     value = parse_value(cell)
     for item in value if isinstance(value, list | tuple) else [value]:
         yield "" if item is None else str(item)

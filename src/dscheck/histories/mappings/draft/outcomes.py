@@ -13,27 +13,8 @@ A text whose meaning is unclear gets an ambiguous status, "failure" or "false", 
 each of its meanings. If the text may even mean success, it becomes a question that keeps the verdict
 undecided.
 
-A *draft* is generated Python code that turns the log's records into operations, and that the user reviews. It
-is written from `Guesses`, which the functions here extend. They use these of its members:
-
-    roles            the field that has each role, such as "outcome", "error" or "event"
-    call_rows        for each operation, the *row* (index in the sample) of the record with its call
-    return_rows      the row with its result; the same row if it has no separate record of its return
-    call_words       the event's texts that mark a call, such as "invoke"; likewise `return_words`
-    arguments        for each function, the field of its argument; `results` the same for its result
-    meanings         for each function that a built-in data type has, what it takes and returns
-    store            set if the log is that of a key-value store with versions, conditions or expiry
-    condition        set if some field makes a write a compare-and-set
-    outcomes         the table OUTCOMES: a meaning for each text
-    questions        guesses that are *evident*, which the draft only mentions in comments
-    unanswered       the other guesses, which keep the verdict undecided until the user confirms them
-
-The log has an *event* field if calls and returns are separate records. A *text* is a cell as a string, and a
-*word* is a text in lower case. A *known status* is one that the table reader understands without OUTCOMES,
-such as "ok" or "404". `_lookup` gives its `Status`, which is NEGATIVE for a word such as "false" or "0".
-
-`guesses.assign` gives a role to the free field with the highest *score*. A score is a tuple of criteria, the
-most important first, and () rules a field out. The thresholds in the scores are heuristic.
+A known status is one that the table reader understands without OUTCOMES, such as "ok" or "404". A word is a
+text in lower case.
 """
 
 from __future__ import annotations
@@ -80,7 +61,6 @@ _MIN_READS: Final = 8
 
 
 def guess_outcome(guesses: Guesses) -> None:
-    """Find the outcome and the error by their words and names."""
     rows = guesses.return_rows
     outcome = guesses.assign("outcome", lambda field: _score_outcome(field, rows))
     event = guesses.roles.get("event")
@@ -170,7 +150,7 @@ def _interpret_texts(guesses: Guesses, field: Field, known: Mapping[str, str]) -
         any other that may mean "not found"        "false"     the same
         any other                                  "failure"   is checked as failed and as unknown
 
-    Here a *read* is a function whose result may be nil because it found nothing. All others count as writes.
+    Here a read is a function whose result may be nil because it found nothing. All others count as writes.
     """
     guesses.outcomes = dict(known)
     is_read = {name: function.may_find_nothing for name, function in guesses.meanings.items()}
@@ -224,7 +204,6 @@ def _interpret_texts(guesses: Guesses, field: Field, known: Mapping[str, str]) -
 
 
 def _may_show_absence(text: str, known: Mapping[str, str]) -> bool:
-    """Return whether a read with this text, if it has no result, has evidently found nothing."""
     return _lookup(known.get(text, "")) in (Status.OK, Status.NOT_FOUND) or is_not_found_error(text.lower())
 
 
@@ -239,7 +218,6 @@ def _needs_no_entry(name: str, guesses: Guesses) -> bool:
 
 
 def _marks_hits(text: str, field: Field, guesses: Guesses) -> bool:
-    """Return whether each read with this text returned a value, and most of those were written."""
     sources = (source for source in guesses.arguments.values() if isinstance(source, Field))
     writes = [call for name, call, _ in guesses.iter_operations() if name in guesses.arguments]
     written = {value for source in sources for value in source.texts_at(writes)}
@@ -267,7 +245,6 @@ def _is_no_success(text: str, field: Field, guesses: Guesses) -> bool:
 
 
 def _list_results(text: str, field: Field, guesses: Guesses) -> list[str]:
-    """Return the results of the calls with this text in a field, as far as their functions have results."""
     reads = ((name, end) for name, _, end in guesses.iter_operations() if name in guesses.results)
     return [guesses.results[name].texts[end] for name, end in reads if field.texts[end] == text]
 
@@ -307,7 +284,6 @@ def _guess_reply(guesses: Guesses) -> None:
 
 
 def _is_level_of(field: Field, failed: Sequence[int], rows: Sequence[int]) -> bool:
-    """Return whether the field is a log level that is above info in the failed records, and in no others."""
     levels = {row: field.texts[row].lower() for row in rows}
     raised = [row for row, level in levels.items() if level not in ("debug", "info")]
     return _LEVELS.issuperset(levels.values()) and raised == failed
@@ -347,9 +323,7 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
         says_ok      it has a word for success among a few others
         len(words)   it is more detailed
 
-    A field that is not `is_known` needs one of the next two, and must be filled in most rows. `field.role` is
-    the role that its name suggests. `field.is_reply` means that it is named `reply`, or follows an arrow or
-    "returned" in a line of text, so that it may hold results.
+    A field that is not `is_known` needs one of the next two, and must be filled in most rows.
     """
     words = Counter(normalise_cell(text) for text in field.texts_at(rows) if text)
     if not words or len(words) > MAX_WORDS or not {dict, list}.isdisjoint(map(type, field.cells)):
@@ -378,7 +352,6 @@ def _score_outcome(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
 
 
 def _score_error(field: Field, rows: Sequence[int]) -> tuple[Any, ...]:
-    """Prefer a field that is no log level, and that has error messages in a minority of the records."""
     texts = [text for text in field.texts_at(rows) if text and normalise_cell(text) not in ("0", "false")]
     is_named = field.role == "error" or bool(field.name_words & _ERROR_NAMES)
     are_errors = all(

@@ -7,22 +7,8 @@
     pop   2
 
 By their names, these functions are a stack's. But the oldest element leaves first, so this may be a queue,
-and checking it as a stack would be a false alarm. `check_stack_order` and `check_queue_order` compare the
-order in which elements leave with the type, and add a question if it does not fit.
-
-`guess_queue` runs before them. It decides whether functions such as `send` and `poll` are those of a queue,
-or of the data type `log`, whose messages have offsets.
-
-This is one step in drafting a *mapping*, the Python function that turns a log's records into operations. Each
-step reads and extends `Guesses`:
-
-* A `Field` is a column of the sampled records, with a *text* for each record. `list_unassigned` returns the
-  fields that have no meaning yet. `arguments` and `results` give the field for each function.
-* `function_names` maps each word of the log to a function. `fits_type` is true if a data type has all these
-  functions, perhaps as synonyms.
-* `call_rows` and `return_rows` have, for each operation, the records with its argument and with its result.
-* A *question* asks the user to confirm a guess. One in `unanswered` prevents a verdict until the user has
-  answered it, and one in `questions` does not.
+and checking it as a stack would be a false alarm. So the order in which elements leave is compared with the
+type, and a mismatch becomes a question.
 """
 
 from __future__ import annotations
@@ -80,7 +66,6 @@ def check_queue_order(guesses: Guesses) -> None:
 
 
 def check_stack_order(guesses: Guesses) -> None:
-    """Add a question if `pop` takes the oldest element more often than the newest."""
     if guesses.fits_type("stack") and "pop" in guesses.results:
         taken = _count_orders(guesses, "pop")
         if taken["oldest"] > taken["newest"]:
@@ -121,7 +106,6 @@ def _count_orders(guesses: Guesses, take: str) -> Counter[str]:
 
 
 def _to_sortable(text: str) -> tuple[bool, Any]:
-    """Return a key by which numbers sort by value, and before all other texts."""
     value = parse_value(text)
     return (False, value) if isinstance(value, int | float) else (True, text)
 
@@ -158,7 +142,7 @@ def _guess_log(guesses: Guesses) -> None:
         if field is not offset and len(set(field.texts_at(sends))) > len(sends) / 2
     ]
     shared_count, argument, messages = max(links, key=lambda link: link[0], default=(0, None, None))
-    # A field with the role "event" means that calls and returns are separate records, which is not handled.
+    # Separate records for calls and returns are not handled.
     if offset and shared_count and argument and messages and "event" not in guesses.roles:
         _rename(guesses, "log")
         guesses.arguments, guesses.results = {"send": argument}, {"send": offset, "poll": messages.field}

@@ -6,18 +6,10 @@
     c1    gave up    x
 
 Only `put` is a known function. The first record has no field of an operation, so it is skipped. But the third
-has a client and a key, so it may be a call. `check_other_records` makes that a question, which keeps the
-verdict undecided. `check_repeated_calls` does the same for two records that may be one call.
+has a client and a key, so it may be a call, and becomes an unanswered question. So do two records that may be
+one call.
 
-A *draft* is a generated function that turns a log's records into operations. It is written from `Guesses`
-about a sample of the records, and a *row* is an index into that sample. Further terms:
-
-* `guesses.roles` has the field for each *role*, such as "function", "key", or "id" for the id of a call.
-  "event" says whether a record is a call or a return, and "micro" holds the steps of a transaction.
-* A *mark* is a field that shows a record to be an operation, such as `conn` and `key` above.
-* `field.texts` has the cell of each row as a string, or "". `field.name_words` are the words of the field's
-  name; a field that is only a position in a line has none.
-* `guesses.unanswered` collects the questions.
+A *mark* is a field that shows a record to be an operation, such as `conn` and `key` above.
 """
 
 from __future__ import annotations
@@ -35,7 +27,6 @@ from dscheck.histories.mappings.draft.store_roles import is_version_name
 from dscheck.specifications.functions import Effect
 
 _MARK_ROLES: Final = ("process", "duration", "id", "key", "transaction", "outcome", "error")
-"""The roles whose fields are marks, as are those of arguments and results."""
 _MAX_MARKS: Final = 3
 """The most fields that the draft's code examines in a record that the sample did not show."""
 _RANDOM_ID: Final = re.compile(r"(?=.*\d)(?=.*[a-z])[\w-]{8,}", re.IGNORECASE)
@@ -45,8 +36,8 @@ _RANDOM_ID: Final = re.compile(r"(?=.*\d)(?=.*[a-z])[\w-]{8,}", re.IGNORECASE)
 def check_other_records(guesses: Guesses) -> None:
     """Decide how the draft skips records without a known function, and question those that may be calls.
 
-    Such a record is *doubtful* if it has a mark or an error message, and *harmless* otherwise. The draft's
-    code skips a record in two ways, for which this sets two attributes:
+    Such a record is doubtful if it has a mark or an error message, and harmless otherwise. The draft's code
+    skips a record in two ways, for which this sets two attributes:
 
     * `guesses.marks`: a record that has none of these fields is skipped. This also covers records that are
       not in the sample. Only named fields that are empty in all harmless records can serve.
@@ -176,7 +167,6 @@ def _find_repeated_id(field: Field, guesses: Guesses) -> str:
 
 
 def _is_one_request(rows: Sequence[int], guesses: Guesses) -> bool:
-    """Return whether the records agree in the function, the key and the values, where they have them."""
     fields = [guesses.roles.get(role) for role in ("function", "key", "micro")]
     name = guesses.function_names.get(fields[0].texts[rows[0]], "") if fields[0] else ""
     argument = guesses.arguments.get(name)
@@ -185,7 +175,6 @@ def _is_one_request(rows: Sequence[int], guesses: Guesses) -> bool:
 
 
 def _list_repeats(rows: Iterable[int], identify: Callable[[int], Any]) -> list[list[int]]:
-    """Return the groups of several records with the same identity."""
     groups = defaultdict(list)
     for row in rows:
         groups[repr(identify(row))].append(row)

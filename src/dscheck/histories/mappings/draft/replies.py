@@ -5,15 +5,8 @@
     trylock  a    busy
 
 `trylock` returns true or false. `guess_flags` fills the draft's table RESULTS with True for `granted`. It
-does not know `busy`, so that becomes a question in `guesses.unanswered`, which keeps the verdict undecided.
-`guess_token` and `guess_counts` find results that make the check stricter.
-
-The *draft* is the generated function that turns the log's records into operations. `guesses` holds what is
-known for it so far. `function_names` maps each command in the log to the name of a function, and `meanings`
-maps that name to the function's declaration in a built-in data type. `arguments` and `results` have each
-function's fields, whose `texts` are their cells as strings. `iter_operations` yields a function's name, and
-the indices of the records of its call and its return. The question about an *evident* guess is only a request
-for confirmation, and does not keep the verdict undecided.
+does not know `busy`, so that becomes an unanswered question. `guess_token` and `guess_counts` find results
+that make the check stricter.
 """
 
 from __future__ import annotations
@@ -41,7 +34,6 @@ _ENOUGH: Final = 8
 
 
 def guess_flags(guesses: Guesses) -> None:
-    """Give the meaning of results such as `t` and `busy`, for the functions that return true or false."""
     if guesses.store is not None:  # the log of a store with versions is drafted by other rules
         return
     unclear = []

@@ -6,20 +6,7 @@
 
 The read returns a value that was never written, which would be reported as a violation. But it is more likely
 that the draft should unwrap it. A real bug spoils only a few results, whereas a wrong guess spoils most. So
-each such pattern becomes a question in `guesses.unanswered`, which keeps the verdict undecided.
-
-`check_results` is the entry point. A *row* is the index of a record, and a *text* is a cell as a string.
-
-A *draft* is the mapping that dscheck proposes for an unknown log. `guesses` has what it assumes so far:
-
-* `iter_operations` yields, for each operation, its function's name, the row of its call and the row of its
-  return. The two rows are the same if the log has one record for each operation.
-* `arguments` and `results` have the *source* of each function's argument and result. That is a `Field`, which
-  is one column of the records. For an argument with several parts, it is a tuple or dict of fields.
-* `meanings` has what each function takes, returns and does, if a built-in data type has that function. The
-  function `may_find_nothing` if it returns a value or nil, as `get` and `dequeue` do.
-* `roles` has the fields with other meanings, such as the "key" and the "outcome".
-* `fits_type` says whether a data type has all the functions of the log.
+each such pattern becomes an unanswered question.
 """
 
 from __future__ import annotations
@@ -43,14 +30,12 @@ _MOST: Final = 0.75
 _SEVERAL: Final = 4
 """Fewer values show no pattern."""
 _MAX_QUOTED: Final = 60
-"""A question quotes at most this many characters of a value."""
 _TOKEN: Final = re.compile(r"[\w.+-]+")
 _COMPOUND_KINDS: Final = (ArgumentKind.OLD_AND_NEW, ArgumentKind.TRANSFER)
 """The arguments that are lists of separate values: those of a compare-and-set and of a bank's transfer."""
 
 
 def check_results(guesses: Guesses) -> None:
-    """Compare the values that are read with those that are written, and add a question if they do not fit."""
     # These checks are not made if the results are a `poll`'s lists of messages, each with an offset.
     if guesses.messages is not None:
         return
@@ -123,7 +108,6 @@ def _are_lengths(name: str, texts: set[str], guesses: Guesses) -> bool:
 
 
 def _are_dense(numbers: set[str]) -> bool:
-    """Return whether at least half of the numbers from 1 to the largest occur."""
     return max(map(int, numbers)) <= 2 * len(numbers)
 
 
@@ -140,7 +124,6 @@ def _check_amounts(guesses: Guesses, amounts: set[str], counts: set[str]) -> Non
 
 
 def _check_forms(guesses: Guesses, arguments: set[str], results: set[str]) -> None:
-    """Add a question if results that were never written may be wrapped values, or a placeholder for nil."""
     unwritten = results - arguments
     # The wrapper may be on either side: a write of 5 is read as `Some(5)`, or a write of `Put(5)` as 5.
     if wrapped := find_wrapped(unwritten, arguments) or find_wrapped(arguments - results, unwritten):
@@ -193,14 +176,10 @@ def _find_placeholder(guesses: Guesses, unwritten: set[str]) -> str:
 
 
 def has_failed(guesses: Guesses, row: int) -> bool:
-    """Return whether a record has an error, or a status other than success."""
-    # `reply` is set if errors are logged in the field of the results. Its `marker` is the field that
-    # distinguishes the two, and `failures` are the marker's texts for errors.
     if guesses.reply:
         return guesses.reply.marker.texts[row] in guesses.reply.failures
     outcome = guesses.roles.get("outcome")
     text = outcome.texts[row] if outcome else ""
-    # `outcomes` translates the log's own words to standard ones, such as "fail".
     return is_unsuccessful(guesses.outcomes.get(text, text))
 
 
@@ -239,7 +218,6 @@ def _check_lists(guesses: Guesses) -> None:
 
 
 def _read_cell(source: object, row: int, *, as_items: bool) -> list[str]:
-    """Return the value of a field as text, if it has one; with `as_items`, each item of a list."""
     if not isinstance(source, Field) or not source.texts[row]:
         return []
     value: Any = parse_value(source.cells[row])

@@ -1,4 +1,4 @@
-"""The *sample* from which a mapping is drafted: a log's first records, split into fields.
+"""The sample from which a mapping is drafted: a log's first records, split into fields.
 
 Objects, URLs and texts are split further, so that each part can get a role of its own:
 
@@ -7,13 +7,7 @@ Objects, URLs and texts are split further, so that each part can get a role of i
 {'op': ['PUT', 'GET'], 'url': ['/kv/x', '/kv/y?stale=1'], 'url.0': ['kv', 'kv'], 'url.1': ['x', 'y'],
  'url.stale': ['', '1']}
 
-`url` is a *group*, since its parts are fields too. A *row* is the index of a record. `take_sample` is the
-entry point.
-
-A *mapping* is a Python function that turns a log's records into operations, and a *draft* is one that dscheck
-generates. A *role* is what a field means to an operation, such as "function", "key" or "value". A *cell* is
-the content of one field in one record. `split_fields` splits a cell into a dict of *parts*, in which those
-without a name have their position as key: `get x ttl=5` gives `{0: "get", 1: "x", "ttl": "5"}`.
+`url` is a group, since its parts are fields too.
 """
 
 from __future__ import annotations
@@ -120,13 +114,11 @@ class Field:
         return all(numbers) and any(number and number[1] and len(number[1]) != 3 for number in numbers)
 
     def replace_cells(self, cells: list[Any]) -> None:
-        """Change the cells, and forget what was computed from them."""
         self.cells = cells
         for name in ("texts", "is_text", "has_decimal_commas"):
             vars(self).pop(name, None)
 
     def texts_at(self, rows: Iterable[int]) -> list[str]:
-        """Return the texts of some records."""
         return [self.texts[row] for row in rows]
 
     def share_filled(self, rows: Sequence[int]) -> float:
@@ -139,20 +131,17 @@ class Field:
         return self is not other and self.path[: len(other.path)] == other.path and is_same_side
 
     def overlaps(self, other: Field) -> bool:
-        """Return whether the two are the same, or one is a part of the other."""
         return self is other or self.is_part_of(other) or other.is_part_of(self)
 
 
 class Sample(NamedTuple):
     fields: list[Field]
     size: int
-    """The number of records."""
     records: str | None
     """The path of the list of records, such as "data.ops", if the file's JSON values only wrap them."""
     has_list_records: bool
     """Whether each record is a list, whose fields are its positions."""
     has_levels: bool
-    """Whether some field holds log levels, such as INFO and DEBUG."""
     is_from_logger: bool
     """Whether the file seems to come from a logger, because it has lines of text or lines with levels.
 
@@ -211,7 +200,6 @@ def _iter_later(paths: Sequence[Path], options: ReadOptions, start: int) -> Iter
 
 
 def find_cell(record: Any, path: FieldPath) -> Any:
-    """Return the cell of a field in a record; None if it has none."""
     for name in path:
         record = (record if type(record) is dict else split_fields(record)).get(name)
     return record
@@ -298,7 +286,6 @@ def _iter_fields(objects: Sequence[dict[Any, Any]], path: FieldPath) -> Iterator
 
 
 def _are_words(parts: dict[Any, Any]) -> bool:
-    """Return whether all parts are positions, as are the words of a text without `name=value` pairs."""
     return all(isinstance(name, int) for name in parts)
 
 
@@ -349,7 +336,6 @@ def _split(cell: Any) -> dict[Any, Any]:
     is_list = isinstance(cell, list) or (
         text.startswith("[") and text.endswith("]") and parse_value(cell) != cell
     )
-    # parts without names are numbered from 0
     is_pair_with_object = len(parts) == 2 and type(parts.get(1)) is dict and type(parts.get(0)) is not dict
     is_values = is_list and 0 in parts and not is_pair_with_object
     is_one_word = list(parts) == [0] and not text.startswith("/")

@@ -5,14 +5,7 @@
 >>> clock.units, duration.units
 (('ms',), ('ns', 'us', 'ms', 's'))
 
-A Unix time shows its unit by its size, while `took` may have any. `rows` are the indices of the records that
-are operations. intervals.py chooses among the resulting `Series` and their units.
-
-This serves the *draft* of a mapping: the Python function that dscheck proposes for turning a log's records
-into operations. A `Field` has one cell for each record. Its `name_words` are the words of its name, such as
-{"start", "ms"}, and there are none if it is known only by its position in a line. Its `role` is what that
-name would mean as the header of a table, such as "invoked" or "duration", or None. A *clock* is a series of
-points in time. All tests here are heuristics, with empirical thresholds.
+A Unix time shows its unit by its size, while `took` may have any. `rows` are the records that are operations.
 """
 
 from __future__ import annotations
@@ -66,8 +59,6 @@ _CLOSELY: Final = 0.9
 
 @dataclass(frozen=True, eq=False)
 class Series:
-    """The times or durations in a field."""
-
     field: Field
     numbers: Numbers
     units: tuple[str, ...]
@@ -97,7 +88,6 @@ class Series:
 
 
 def share_rising(numbers: Numbers, tolerance: float = 0) -> float:
-    """Return the share of the numbers that are not below the one before them."""
     steps = np.diff(numbers[~np.isnan(numbers)])
     return float((steps >= -tolerance).mean()) if len(steps) else 1
 
@@ -146,13 +136,11 @@ def may_be_time(duration: Series, clock: Series) -> bool:
 
 
 def _select_filled(first: Series, second: Series) -> tuple[Numbers, Numbers]:
-    """Return the numbers of the operations that have both."""
     has_both = ~np.isnan(first.numbers + second.numbers)
     return first.numbers[has_both], second.numbers[has_both]
 
 
 def parse_clock(field: Field, rows: Sequence[int]) -> Series | None:
-    """Return the times in a field, if they are dates, Unix times, or numbers under the name of a time."""
     if field.share_filled(rows) < _MIN_FILLED or field.role == "duration":
         return None
     texts = field.texts_at(rows)

@@ -18,8 +18,7 @@ from dscheck.histories.mappings.draft.guesses import Guesses, Statement, Store
 def iter_store_argument(guesses: Guesses, fields: FieldAccess, store: Store) -> Iterator[str]:
     """Yield the code that builds the argument of a store's call.
 
-    `store.creating` has the commands, such as `setnx`, that write only if the key is absent. A `list` is
-    not assumed to read all keys at one instant, unless the log has revisions.
+    A `list` is not assumed to read all keys at one instant, unless the log has revisions.
     """
     yield "argument = {}"
     if source := guesses.arguments.get("put"):
@@ -58,7 +57,6 @@ def _is_of_argument(guesses: Guesses, statement: Statement) -> bool:
 
 
 def _iter_statements(fields: FieldAccess, statements: Iterable[Statement]) -> Iterator[str]:
-    """Yield the code for a store's fields, each under the condition that its cell is not empty."""
     for field, functions, code, question in statements:
         if question:
             yield from format_comment(f"To answer: {question}")

@@ -1,9 +1,6 @@
 """The roles that a field can have in the log of a key-value store, and the code that a draft has for each.
 
-A *draft* is generated Python code that turns a log's records into operations. For a field with the role
-"version", it gets the statement `result["version"] = parse_tag(cell)`. `stores` finds such fields, by a name
-such as `etag` or by their cells. `store_statements` then confirms each role by testing that most cells behave
-as it requires. The helpers at the end serve both.
+For a field with the role "version", a draft gets the statement `result["version"] = parse_tag(cell)`.
 """
 
 from __future__ import annotations
@@ -18,8 +15,6 @@ from dscheck.histories.mappings.draft.sample import Field
 
 
 class _StoreRole(NamedTuple):
-    """How a draft uses a field with some role."""
-
     meaning: str
     """What the field is, in the words of the draft's question about it."""
     functions: tuple[str, ...]
@@ -79,7 +74,6 @@ _MOSTLY: Final = 0.75
 
 
 def is_version_name(field: Field) -> bool:
-    """Return whether the field is named like a version or a revision."""
     return STORE_ROLE_BY_HEADER.get(simplify_name(field)) in VERSION_ROLES
 
 

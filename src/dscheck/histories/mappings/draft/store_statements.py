@@ -5,13 +5,9 @@
     put  x    b     e2    e1
     get  x    b     e2
 
-By its name, `etag` has the *role* "version", and gets the statement `result["version"] = parse_tag(cell)`.
-The cells confirm that: the read repeats the version of its value's write. A role that they do not confirm
-becomes a question in `guesses.unanswered`, which keeps the verdict undecided.
-
-A *text* is a cell as a string, or "" if it is empty. `call` and `end` are the indices of the records of a
-call and of its return. A *command* such as `setnx` belongs to a function such as `put`. A write is *refused*
-if the store replied that its condition was false.
+By its name, `etag` has the role "version", and gets the statement `result["version"] = parse_tag(cell)`. The
+cells confirm that: the read repeats the version of its value's write. A role that they do not confirm becomes
+an unanswered question.
 """
 
 from __future__ import annotations
@@ -53,14 +49,11 @@ _MAX_TTL_SECONDS: Final = 10**8
 
 
 def confirm_store_roles(guesses: Guesses) -> None:
-    """Write the statement for each field of a store, with a question unless the cells confirm its role."""
     if guesses.store is not None:
         _RoleChecker(guesses, guesses.store).run()
 
 
 class _Entry(NamedTuple):
-    """What a call wrote or read."""
-
     key: str
     value: str
     version: str
@@ -77,11 +70,10 @@ class _RoleChecker:
         self._guesses, self._store, self._fields = guesses, store, store.fields
         self._operations = list(guesses.iter_operations())
         version = store.fields.get("version")
-        # The name `mod_revision` shows that versions are *revisions*: values of one counter for the store.
+        # The name `mod_revision` shows that versions are store revisions.
         self._has_revisions = bool(
             version and STORE_ROLE_BY_HEADER.get(simplify_name(version)) == "mod_revision"
         )
-        # The command of each call, by the index of its record.
         self._commands = {
             call: store.commands[guesses.roles["function"].texts[call]] for call in guesses.call_rows
         }
@@ -126,23 +118,19 @@ class _RoleChecker:
             self._guesses.unanswered.append(question)
 
     def _iter_texts(self, field: Field, functions: Sequence[str] = ALL_FUNCTIONS) -> Iterator[str]:
-        """Yield the text of the field in each call of these functions, from its invocation or its return."""
         for name, call, end in self._operations:
             if name in functions:
                 yield field.texts[call] or field.texts[end]
 
     def _is_only_of(self, field: Field, functions: Sequence[str]) -> bool:
-        """Return whether the field is empty, or a flag that is false, in the calls of other functions."""
         texts = set(self._iter_texts(field, [name for name in ALL_FUNCTIONS if name not in functions]))
         return all(not text or text.lower() == "false" for text in texts)
 
     def _is_flag(self, field: Field) -> bool:
-        """Return whether each cell is empty, true, false, or the field's own name, such as `NX`."""
         name = simplify_name(field)
         return all(normalise_cell(text) in ("", name, *FLAG_CELLS) for text in self._iter_texts(field))
 
     def _is_expected_value(self, field: Field) -> bool:
-        """Return whether most cells are written values, and do not just repeat that of their own call."""
         written = self._guesses.arguments.get("put")
         if not isinstance(written, Field):
             return False
@@ -235,7 +223,6 @@ class _RoleChecker:
             for key, _, version in writes:
                 is_rising &= int(version) > last.get(key, -1)
                 last[key] = int(version)
-            # With `is_evident`, the question is only a comment in the draft, and allows a verdict.
             self._guesses.add_question(
                 f"Does each key have its own {field.name}? If the store has one that only rises, write "
                 "versions='revisions'; if it restarts after a deletion, 'reusable'; and else 'tags'.",
@@ -291,7 +278,6 @@ class _RoleChecker:
             self._add(result, ROLE_USES["succeeded"].functions, "", question)
 
     def _check_commands(self) -> None:
-        """Add questions about the commands that need more than the fields that were found."""
         guesses, store = self._guesses, self._store
         store.creating = [text for text, command in store.commands.items() if command in CREATING_COMMANDS]
         ttl, conditional = self._fields.get("ttl"), set(self._list_refusable())
@@ -337,7 +323,6 @@ class _RoleChecker:
         ]
 
     def _list_statuses(self, end: int) -> list[str]:
-        """Return the texts of a return's outcome and error, as far as it has them."""
         fields = (self._guesses.roles.get(role) for role in ("outcome", "error"))
         return [normalise_cell(field.texts[end]) for field in fields if field and field.texts[end]]
 
@@ -347,7 +332,6 @@ class _RoleChecker:
         return any(texts) and all(len(text) == 3 and text.isdigit() for text in texts if text)
 
     def _may_have_failed(self, end: int) -> bool:
-        """Return whether a return has a false `succeeded`, or any status or error that does not mean ok."""
         flag = self._fields.get("succeeded")
         is_refused = flag is not None and not FLAG_CELLS.get(flag.texts[end].lower(), True)
         return is_refused or any(lookup_status(word) is not Status.OK for word in self._list_statuses(end))
@@ -386,7 +370,6 @@ class _RoleChecker:
 
 
 def _are_tags(texts: Iterable[str]) -> bool:
-    """Return whether each text is one version or strong ETag."""
     try:
         return all(parse_tag(text) is not None for text in texts)
     except ValueError:

@@ -5,13 +5,11 @@
     kv.Set    x    b     e2    e1        200
     kv.Get    x    b     e2              200
 
-`find_store` gives fields their *roles*: `etag` is the version, and `if_match` the version that a write
-expects. It also finds the *command* of each call: the text `kv.SetNX` has the command `setnx`, which belongs
-to the store's *function* `put`. The `Guesses` about the log are then made again, with the store's fields set
-aside, and `name_commands` supplies the names of the functions.
+`find_store` gives fields their roles: `etag` is the version, and `if_match` the version that a write expects.
+The text `kv.SetNX` has the command `setnx`, which belongs to the function `put`. The `Guesses` are then made
+again, with the store's fields set aside.
 
-A *text* is a cell as a string, or "" if it is empty. `call` and `end` are the indices of the records of a
-call and of its return, which may be the same record.
+Commands, entries, tags and refusals are as in `formats.columns.key_value`.
 """
 
 from __future__ import annotations
@@ -83,8 +81,8 @@ def find_store(plain: Guesses) -> Store | None:
     if fields.get("version") in plain.results.values():
         del fields["version"]
     _link_by_data(plain, fields)
-    # `plain.meanings` has the log's functions that some built-in data type declares. If one of them is no
-    # command of a store, such as `append`, the log is probably of that other type.
+    # If a function of some built-in data type is no command of a store, such as `append`, the log is probably
+    # of that other type.
     has_others = not plain.meanings.keys() <= {plain.function_names.get(text) for text in commands}
     if has_others and not is_named and "if_match" not in fields:
         return None
@@ -149,7 +147,7 @@ def _name_fields(candidates: Iterable[Field], *, has_listings: bool) -> dict[str
     fields: dict[str, Field] = {}
     for field in candidates:
         name = simplify_name(field)
-        # `field.role` is what the name would mean in any table. EX and PX are Redis's times to live.
+        # EX and PX are Redis's times to live.
         is_ttl = field.role == "ttl" or "ttl" in field.name_words or name in ("ex", "px")
         role = "ttl" if is_ttl else STORE_ROLE_BY_HEADER.get(name, "")
         texts = set(field.texts) - {""}

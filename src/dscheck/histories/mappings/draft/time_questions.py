@@ -5,11 +5,7 @@
     1015  4
 
 Suppose that the chosen `Candidate` has `ts` as the end, and `took` as the duration in ms. The names do not
-show that, so the user gets questions such as "Is took in ms?". One in `guesses.unanswered` keeps the verdict
-undecided. If the guess is *evident*, because the data support it, the question is only a comment.
-
-A *clock* is a field of times. A candidate's `series` has its two fields by their *roles*: "invoked",
-"returned" or "duration". Each has the `units` that it may have, and `is_numeric` if it has bare numbers.
+show that, so the user gets questions such as "Is took in ms?".
 """
 
 from __future__ import annotations
@@ -45,7 +41,6 @@ _MANY_CALLS: Final = 8
 
 
 def iter_name_questions(candidate: Candidate) -> Iterator[str]:
-    """Yield a question for each role and unit of the candidate that its field's name does not give."""
     for role, series in candidate.series.items():
         name = series.field.name
         if role == "duration" and not series.is_named:
@@ -62,8 +57,8 @@ def is_side_evident(candidate: Candidate, groups: ClientsByField, guesses: Guess
     """Return whether anything shows which of the candidate's times is the start, and which the end.
 
     Of two clocks, the earlier is the start. For a clock with a duration, the evidence is the clock's name; or
-    that clients overlap less than under the opposite candidate; or else that
-    the log is in the order of completion.
+    that clients overlap less than under the opposite candidate; or else that the log is in the order of
+    completion.
     """
     if "duration" not in candidate.series:
         return True
@@ -93,7 +88,6 @@ def is_side_evident(candidate: Candidate, groups: ClientsByField, guesses: Guess
 
 
 def check_duration(guesses: Guesses, candidate: Candidate, clients: Clients | None) -> None:
-    """Add a question if the duration may be a time, or if neither names nor data confirm it and the units."""
     if (duration := candidate.series.get("duration")) is None:
         return
     [(role, clock)] = [(role, series) for role, series in candidate.series.items() if role != "duration"]
@@ -148,13 +142,11 @@ def _is_confirmed(candidate: Candidate, clients: Clients | None) -> bool:
 
 
 def _spread(numbers: Numbers) -> float:
-    """Return the mean distance from the median."""
     return float(np.nanmean(np.abs(numbers - np.nanmedian(numbers))))
 
 
 def check_overlaps(guesses: Guesses, candidate: Candidate, clients: Clients | None) -> None:
-    """Add a question if most calls overlap the next one of their client."""
-    # If each record is a step of a transaction, all steps may have its times, and so overlap each other.
+    # If each record is a micro-operation, all those of a transaction may have its times, and so overlap.
     has_steps = "transaction" in guesses.roles
     if clients is not None and not has_steps and share_overlapping(candidate, clients) > _MOST_OVERLAP:
         guesses.unanswered.append(

@@ -8,26 +8,10 @@
 What is read was mostly written before. `got` repeats a value of `sent`, which differs in each write, and each
 of the two is empty for the other function. So they are the argument and the result, whereas `node` is not.
 
-`guess_values` is the entry point. It first chooses the pair of fields that most functions share, and then
-looks for those that only one function has, such as the expected value of a `cas`. A guess with little
-evidence becomes a question in `guesses.unanswered`, which keeps the verdict undecided. An *evident* guess
-only becomes a comment in the generated code. The weights and thresholds are heuristic.
+`guess_values` first chooses the pair of fields that most functions share, and then looks for those that only
+one function has, such as the expected value of a `cas`.
 
-Terms:
-
-* The *sample* is the log's first records. A *row* is the index of a record, and a *text* is a cell as a
-  string. `guesses.call_rows` has the row with the argument of each operation, and `return_rows` the row with
-  its result. They differ only if calls and returns are logged separately.
-* A `Field` is a column. It is a *group* if its parts are fields too, as those of an object or a URL are. Its
-  `path` leads to it, and `name_words` are the words of its own name. `share_filled(rows)` is the fraction of
-  these rows in which it is not empty. Two fields *overlap* if one is or contains the other.
-* `field.role` is what the field's name alone suggests, such as "key", "argument", "result" or "value" (either
-  of the last two), or None. `guesses.roles` has the fields that were actually given a role. A field is
-  *unassigned* if it has been given no meaning yet.
-* `guesses.meanings` has the declaration (`Function`) of each function that a built-in data type knows. Here a
-  *write* is any operation with an argument, and a *read* any that returns a value other than a *flag* (true
-  or false).
-* The output is `guesses.arguments` and `guesses.results`, which have the fields of each function.
+Here a write is any operation with an argument, and a read any that returns a value other than true or false.
 """
 
 from __future__ import annotations
@@ -55,12 +39,9 @@ from dscheck.histories.mappings.fields import parse_value
 from dscheck.specifications.functions import ArgumentKind, Function, ResultKind
 
 Candidates = dict[Field, set[str]]
-"""Some fields, each with its values."""
 
 FLAG_KINDS: Final = (ResultKind.SUCCESS, ResultKind.BOOLEAN, ResultKind.CHANGED, ResultKind.TOKEN)
-"""The kinds of results that may be true or false."""
 FLAG_TEXTS: Final = FLAG_CELLS.keys() - {"yes", "no"}
-"""The texts of a field that is true or false."""
 _NUMBER: Final = re.compile(r"-?[0-9.]+")
 _SEVERAL: Final = 3
 """If this many values are both written and read, that is no coincidence."""
@@ -82,13 +63,11 @@ class _Operations:
         self.reads = self.select(guesses.return_rows, _returns_value)
 
     def select(self, rows: Sequence[int], condition: Callable[[Function], bool]) -> list[int]:
-        """Return those of the rows, one for each operation, whose function meets the condition."""
         return [
             row for row, function in zip(rows, self.meanings, strict=True) if function and condition(function)
         ]
 
     def list_own_fields(self, function: Function, rows: Sequence[int]) -> list[Field]:
-        """Return the unassigned fields that are mostly filled for this function, and never for another."""
         own = self.select(rows, lambda other: other == function)
         others = self.select(rows, lambda other: other != function)
         return [
@@ -103,7 +82,6 @@ class _Operations:
 
 
 def _is_measure(field: Field) -> bool:
-    """Return whether the name is that of a size, a load, a count of attempts or a time to live."""
     return bool(field.name_words & MEASURE_WORDS) or "ttl" in field.name_words
 
 
@@ -131,10 +109,7 @@ def split_argument_lists(guesses: Guesses) -> None:
 
 
 def guess_values(guesses: Guesses) -> None:
-    """Find the fields of the arguments and the results.
-
-    A field that is named as the key is set aside first.
-    """
+    """Find the fields of the arguments and the results, after setting aside one that is named as the key."""
     operations = _Operations(guesses)
     # The score is false for any other field. Of several such fields, the one that is filled most wins.
     guesses.assign("key", lambda field: field.role == "key" and (field.share_filled(guesses.call_rows),))
@@ -163,7 +138,6 @@ def _guess_element(guesses: Guesses) -> None:
 
 
 def _guess_arguments_and_results(operations: _Operations) -> None:
-    """Choose the two fields that the functions share, and then the fields of single functions."""
     guesses = operations.guesses
     written, read = _find_value_fields(operations)
     is_counter = any(function.argument is ArgumentKind.AMOUNT for function in guesses.meanings.values())
@@ -306,7 +280,6 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
         read = {field: values for field, values in read.items() if any(map(_NUMBER.fullmatch, values))}
 
     def score(field: Field | None, role: str, others: Sequence[int]) -> float:
-        """Score a field for a role by its name, and by being empty in the rows of the other role."""
         if field is None:
             return _NO_FIELD_SCORE
         # If no function takes an argument, the log may be that of a generator of unique ids.
@@ -349,21 +322,19 @@ def _find_value_fields(operations: _Operations) -> tuple[Field | None, Field | N
 def _may_be_amount(field: Field, values: set[str]) -> bool:
     """Return whether the name fits the amount of an increment. A field called `arg` must also be numeric.
 
-    Any name that suggests a role fits, except the role "call", which is the time of the invocation.
+    Any name that suggests a role fits, except the role "call", which is the id of a call.
     """
     is_argument = field.name_words == {"arg"} and all(map(_NUMBER.fullmatch, values))
     return is_argument or (field.role != "call" and bool(field.role or field.name_words & AMOUNT_WORDS))
 
 
 def _may_be_key(field: Field, rival: Field, operations: _Operations) -> bool:
-    """Return whether the field is never empty, and its texts repeat in writes while the rival's do not."""
     writes = operations.writes
     repeats = len(set(field.texts_at(writes))) < len(set(rival.texts_at(writes))) == len(writes)
     return repeats and not field.overlaps(rival) and field.share_filled(operations.guesses.call_rows) == 1
 
 
 def _guess_own_values(operations: _Operations, name: str, function: Function) -> None:
-    """Find the fields that only one function has, such as the expected value of a cas."""
     guesses = operations.guesses
     calls = operations.select(guesses.call_rows, lambda other: other == function)
     # The shared field of arguments applies to this function only if most of its calls fill it.

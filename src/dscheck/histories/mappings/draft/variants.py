@@ -1,11 +1,8 @@
 """Question the operations of a log that may do more than the function that they were taken for.
 
-`SetIfNewer` is taken for a `set`, but it has the *extra words* `if` and `newer`. Checking a conditional write
-as a plain one could give a wrong verdict. So the user is asked "Is 'SetIfNewer' a plain set?", and the
-verdict is undecided until then.
-
-A *text* such as `SetIfNewer` is a cell of the field `function`. It has a *name* such as `set`, whose
-*meaning* declares what it takes and returns. `check_variants` needs the arguments and results to be known.
+`SetIfNewer` is taken for a `set`, but it has the extra words `if` and `newer`. Checking a conditional write
+as a plain one could give a wrong verdict. So it becomes the unanswered question "Is 'SetIfNewer' a plain
+set?". `check_variants` needs the arguments and results to be known.
 """
 
 from __future__ import annotations
@@ -75,7 +72,6 @@ def check_variants(guesses: Guesses) -> None:
 
 
 def _collect_operands(text: str, function: Field, guesses: Guesses) -> set[str]:
-    """Return the arguments and the results of the calls with this text."""
     values = set[str]()
     for name, call, end in guesses.iter_operations():
         if function.texts[call] == text:

@@ -1,9 +1,5 @@
 """Write the source code of a draft mapping from the guesses about a log.
 
-A *mapping* is a Python function that turns each record of a log into an operation (`Op`), or into one of its
-two *events* (`Invoke` and `Return`). It returns [] for a record that is no operation, and None for one that
-it does not understand. A *draft* is a generated mapping, which the user then reviews.
-
 For records such as `{"conn": "c1", "verb": "Set", "data": 1}`, the code is, in short:
 
     FUNCTIONS = {"Set": "set", "Get": "get"}
@@ -17,11 +13,9 @@ For records such as `{"conn": "c1", "verb": "Set", "data": 1}`, the code is, in 
         ...
         return Op(function, argument, result, process=record.get("conn"))
 
-`write_code` returns that, and `write_comments` the open questions that precede it. The draft is executed, so
-text from the log may enter it only through `quote` and `format_comment`. In the draft, `...` stands for a
-value that was not recorded.
-
-A *role* is what a field supplies, such as "key". A field's `blanks` are its cells that count as empty.
+The draft returns [] for a record that is no operation, and None for one that it does not understand. In it,
+`...` stands for a value that was not recorded. It is executed, so text from the log may enter it only through
+`quote` and `format_comment`.
 """
 
 from __future__ import annotations
@@ -52,7 +46,6 @@ def write_code(guesses: Guesses) -> tuple[str, list[str]]:
 
 
 def write_comments(questions: Sequence[str], unread: Sequence[str]) -> str:
-    """Return the comments that a draft begins with."""
     lines = [_HEADER]
     if questions:
         lines += ["#", "# Open questions:"]
@@ -75,7 +68,6 @@ class _Writer:
         self.fields = FieldAccess(guesses)
 
     def write(self) -> str:
-        """Return the whole code: the imports, the tables and the function."""
         # The body comes first, since writing it adds the variables. A mapping of events gets a second
         # parameter, `calls`, a dict in which it keeps notes from one record to the next.
         body = list(self._iter_events() if "event" in self._roles else self._iter_operation())
@@ -113,7 +105,6 @@ class _Writer:
         return "\n".join(["@mapping(", *lines, ")"])
 
     def _iter_function(self) -> Iterator[str]:
-        """Yield the code that finds the function, and passes over the records that are no operations."""
         field = self._roles.get("function")
         if field is None:
             yield 'function = "txn"' if "micro" in self._roles else "function = None  # which field is it?"
@@ -123,7 +114,6 @@ class _Writer:
         if self._guesses.skipped:
             yield from (f"if function is None and {text} in SKIPPED:", "    return []")
         yield "if function is None:"
-        # Marks are fields that operations fill, but that other records, such as a start-up message, do not.
         if marks := self._guesses.marks:
             blanks = quote_all(dict.fromkeys(blank for mark in marks for blank in mark.blanks))
             yield "    # []: no operation; None: unknown, since the record has a field of one"
@@ -137,7 +127,6 @@ class _Writer:
             yield "    return None  # unknown; return [] for a record that is no operation"
 
     def _iter_values(self, variable: str, sources: Mapping[str, Source]) -> Iterator[str]:
-        """Yield the code that sets the argument or the result, by function."""
         by_code: dict[str, list[str]] = {}
         for name, source in sources.items():
             by_code.setdefault(self.fields.write_value(source), []).append(name)
@@ -147,7 +136,6 @@ class _Writer:
             yield f"    {variable} = {code}"
 
     def _list_keywords(self, roles: Iterable[str]) -> list[str]:
-        """Return a keyword argument such as `key=...` for each of these roles that has a field."""
         fields = self.fields
         return [
             f"{role}={fields.write_value(field) if role == 'micro' else fields.write_optional(field)}"
@@ -201,7 +189,6 @@ class _Writer:
         return "status" if is_http else f'f"{{status}}{UNLISTED_STATUS}"'
 
     def _iter_operation(self) -> Iterator[str]:
-        """Yield the body of a mapping for a log with one record for each operation."""
         yield from self._iter_function()
         yield from self._iter_argument()
         yield from self._iter_result()
@@ -227,12 +214,11 @@ class _Writer:
         return '"get" if function == "head" else function' if has_head else "function"
 
     def _iter_other_results(self) -> Iterator[str]:
-        """Yield the code for the results that are not simply the value of a field."""
         if messages := self._guesses.messages:  # a poll returns objects, which become (offset, value) pairs
             pair = f"(message[{quote(messages.offset)}], message[{quote(messages.value)}])"
             yield 'if function == "poll" and result is not None:'
             yield f"    result = [{pair} for message in result]"
-        if names := self._guesses.flag_functions:  # their results are words for yes or no
+        if names := self._guesses.flag_functions:
             yield f"if function in {quote_all(names)}:"
             yield "    result = RESULTS.get(str(result), result)"
         if self._guesses.token:  # the result of acquiring a lock is its fencing token, unless it was refused
@@ -240,16 +226,12 @@ class _Writer:
             is_given = f"{self.fields.write_access(token)} not in {quote_all(token.blanks)}"
             yield f"if function == {quote(name)} and result not in (False, 0) and {is_given}:"
             yield f"    result = {self.fields.write_value(token)}"
-        if self._guesses.has_only_existence:  # a log of HTTP requests that shows only which objects exist
+        if self._guesses.has_only_existence:
             yield 'if function == "contains":'
             yield "    result = True  # unless the outcome is that nothing was found"
 
     def _iter_condition(self) -> Iterator[str]:
-        """Yield the code that turns a write with a condition into a `cas`.
-
-        The condition's field has the expected value, or else is a flag that the key must be absent, so that
-        None is expected. `condition.result` is the field that says whether the write took effect.
-        """
+        """Yield the code that turns a write with a condition into a `cas`. "If absent" expects None."""
         if (condition := self._guesses.condition) is None:
             return
         is_set = f"{self.fields.write_access(condition.field)} not in {quote_all(condition.field.blanks)}"
@@ -273,8 +255,6 @@ class _Writer:
             argument = ...
             calls[record.get("conn")] = function
             return Invoke(function, argument, process=record.get("conn"))
-
-        `return_words` and `call_words` are the texts of the event's field that mark the two kinds of record.
         """
         guesses, shared = self._guesses, ("process", "id", "time", "micro")
         event, link = self.fields.write_text(self._roles["event"]), self._write_link()
@@ -307,7 +287,6 @@ class _Writer:
         yield from call
 
     def _write_link(self) -> str:
-        """Return the code for the field that pairs an invocation with its return."""
         return self.fields.write_text(self._roles.get("id") or self._roles["process"])
 
 

@@ -1,5 +1,7 @@
 """Infer what the rows and columns of a table mean, and collect the questions that only the user can answer.
 
-`schema.infer_schema` is the entry point. It uses `row_kinds` to decide what a row is, and `missed_roles` to
-find the columns whose role may have been overlooked. `questions` reports all such problems in one error.
+schema         `infer_schema`, the entry point
+row_kinds      decides whether a row is an operation, an event or a micro-operation
+missed_roles   finds the columns whose role may have been overlooked
+questions      reports all ambiguities in one error
 """

@@ -6,27 +6,11 @@
     read   a       1
 
 `doc_id` is not a known header for the key. Without it, all rows would act on one register, and the read would
-seem stale. So the reader stops with a *question*, which is a `HistoryError`: "the column 'doc_id' may be the
-key". The user answers with `--columns key=doc_id`, or with `--columns key=` if no column is the key.
+seem stale. So the reader stops with a question: "the column 'doc_id' may be the key". The user answers with
+`--columns key=doc_id`, or with `--columns key=` if no column is the key.
 
-`schema` calls the functions here. Unused columns whose headers suggest nothing are left to
-`histories/unused_columns/`.
-
-Terms:
-
-* A *role* says what a column holds. `table.has(role)` tests for one, and `table.fields[role]` is its column.
-  `value` is for a column that arguments and results share. `event` marks a row as a call or a return, and
-  `call` is an id that pairs the two. `micro` is for a cell with all steps of a transaction.
-* `table.named` has the roles that the user has given with `--columns`, and `unused` the columns without a
-  role.
-* A row is a whole operation, an EVENT (a call or a return), or a STEP of a transaction: its `RowKind`.
-* `table.calls` has the function of each row, and the built-in declaration of each known function. A parameter
-  `calls` is instead a Boolean mask of the rows that invoke an operation. Each `mark` method returns a mask.
-* A column's `cells.codes` number its `distinct` cells, and `count_groups` counts distinct codes or tuples of
-  codes. `filled` masks its non-empty cells, `words` are its cells in lower case, and `vocabulary` is their
-  set.
-* A *mapping* is a Python function by which the user converts a log that no option can describe.
-* In the `fix` of an error, `{columns=key=x}` is printed as a flag, or as a keyword in Python.
+Unused columns whose headers suggest nothing are left to `histories/unused_columns/`. A parameter `calls` is a
+mask of the rows that invoke an operation.
 """
 
 from __future__ import annotations
@@ -67,9 +51,7 @@ _COMPOUND_ARGUMENTS: Final = {
     ArgumentKind.ID_AND_AMOUNT,
     ArgumentKind.TRANSFER,
 }
-"""The arguments that have several parts, such as the old and the new value of a compare-and-set."""
 _SAMPLE_ROWS: Final = 100
-"""This many cells are examined to see whether a column holds fractions."""
 _MANY_ROWS: Final = 8
 """In fewer rows than this, all keys may differ by chance."""
 _MAX_FUNCTIONS: Final = 1000
@@ -79,7 +61,6 @@ _MAX_RENAMED: Final = 10
 
 
 def check_needed_roles(table: Table, kind: RowKind) -> None:
-    """Raise HistoryError if a role that this kind of rows needs has no column."""
     columns = f"the columns are {table.roles.list_headers()}"
     if kind is RowKind.STEP and not table.has("function", "key"):
         problem = "micro-operation rows need a function (r, w, append) and a key"
@@ -118,7 +99,6 @@ def iter_function_questions(table: Table) -> Iterator[HistoryError]:
     The commands of stores such as etcd, and markers such as `begin` and `commit`, have other readers and get
     no question.
     """
-    # `has_own_functions` is False only if the table is read for a check against a built-in data type.
     if not table.has("function") or has_own_functions.get() is not False:
         return
     unknown = [
@@ -159,7 +139,6 @@ def check_thread_id(table: Table) -> None:
 
 
 def iter_column_questions(table: Table, unused: Sequence[Field]) -> Iterator[HistoryError]:
-    """Yield a question for each unused column whose header suggests the key or the transaction."""
     if not table.has("function") or table.has("micro"):
         return
     if "key" not in table.named:
@@ -234,7 +213,6 @@ def _iter_key_questions(table: Table, unused: Sequence[Field]) -> Iterator[Histo
 
 
 def is_key_header(words: set[str]) -> bool:
-    """Return whether the words of a header may name the object of an operation, as in `doc_id`."""
     return bool(words & _KEYS) and words <= _KEYS | {"id", "no", "number"}
 
 
@@ -321,7 +299,7 @@ def _list_functions(datatypes: Sequence[str]) -> set[str]:
 
 
 def _is_status(word: str) -> bool:
-    """Return whether a word can only be a status. A number or a flag such as `true` may be a value too."""
+    """A number or a flag such as `true` may be a value too, so it is no status here."""
     return word not in FLAG_CELLS and not word.isdigit() and lookup_status(word) is not None
 
 

@@ -1,7 +1,5 @@
 """Report all ambiguities of a table in one error, so that the user need not fix them one run at a time.
 
-A *question* is a `HistoryError` whose fix is usually an option, as in "took has no unit; give it".
-
 >>> questions = Questions()
 >>> for header in ("start", "took"):
 ...     with questions.collect():
@@ -48,8 +46,6 @@ class OpenQuestions(HistoryError):  # noqa: N818 - it names what the user must s
 
 
 class Questions:
-    """Collects the errors of independent checks, so that the user sees them all in one run."""
-
     def __init__(self) -> None:
         self._open: list[HistoryError] = []
 
@@ -70,6 +66,5 @@ class Questions:
             self.add(error.questions if isinstance(error, OpenQuestions) else [error])
 
     def raise_any(self) -> None:
-        """Raise OpenQuestions unless there are none."""
         if self._open:
             raise OpenQuestions(self._open)

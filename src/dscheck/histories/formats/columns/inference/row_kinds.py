@@ -1,30 +1,12 @@
-"""Infer what a row of a table is: an operation, a call or a return, or a step of a transaction.
+"""Infer what a row of a table is: an operation, a call or a return, or a micro-operation.
 
     client  stage   op   key  value
     ann     invoke  put  x    1
     ann     ok      put  x    1
 
 By the headers alone, these are two writes. But the cells of `stage` show that they are the call and the
-return of one, so `with_event_column` gives it the role `event`. Likewise, `with_call_ids` examines the ids
-that may pair calls with returns, and `with_transaction_ids` those that may group rows into transactions.
-After these three, `choose_row_kind` only needs the roles.
-
-A *role* is the meaning of a column, first guessed from its header. `table.has` tests whether roles have
-columns, and `table.fields` has those columns. These roles decide the kind of row:
-
-    event          whether the row is a call or a return
-    call           an id that a call shares with its return
-    time           the one time of the row
-    returned       the time of the return, which shows that the row is a whole operation
-    transaction    an id that the steps of a transaction share
-    micro          a list of micro-operations, which shows that the row is a whole transaction
-
-A `Column` stores its `distinct` cells, and in `codes` the index of each row's cell among them. A `Field` has
-a header and the column `cells`. Its `words` are the cells in lower case, its `vocabulary` is the set of
-nonempty words, and it `is_varied` if it has too many distinct cells to hold events. `table.calls.names` is
-the function of each row, and is unrelated to the role `call`.
-
-In an error's `fix`, braces mark an option, which is later spelled for the command line or for Python.
+return of one, so it gets the role `event`. Likewise, the cells show whether ids pair calls with returns, or
+group rows into transactions. After that, the roles alone decide the kind of row.
 """
 
 from __future__ import annotations
@@ -59,16 +41,12 @@ _NON_EVENT_ROLES: Final = (
     "call",
     "duration",
 )
-"""A column with one of these roles is not examined for the words of events."""
 _MAX_EVENT_WORDS: Final = 5
 """Events need few words, such as invoke, ok, fail and info. A column with more holds something else."""
 _SAMPLE_ROWS: Final = 10_000
-"""Of a column with very many distinct cells, only this many rows are searched for such words."""
 
 
 class RowKind(Enum):
-    """What one row of a table stands for."""
-
     OPERATION = auto()
     EVENT = auto()
     """A call or a return."""
@@ -77,7 +55,6 @@ class RowKind(Enum):
 
 
 def choose_row_kind(table: Table) -> RowKind:
-    """Return the kind of rows that the roles imply."""
     if table.has("transaction") and not table.has("micro"):
         return RowKind.STEP
     if (table.has("event") or table.has("call", "time")) and not table.has("returned"):
@@ -116,7 +93,7 @@ def parse_event(word: str) -> Status | None:
     """Return None for a call, and the status of a return. Raises ValueError for an unknown word."""
     if word in CALL_EVENTS:
         return None
-    if declared := lookup_declared(word):  # the user has given its meaning, in the option `outcomes`
+    if declared := lookup_declared(word):
         return declared
     if word in RETURN_EVENTS:
         return Status.OK
@@ -127,7 +104,6 @@ def parse_event(word: str) -> Status | None:
 
 
 def _has_events(column: Field) -> bool:
-    """Return whether each cell marks a call or a return, and both occur."""
     words = set(column.words.distinct)
     return bool(words & CALL_EVENTS and words - CALL_EVENTS) and all(map(_is_event_word, words))
 
@@ -175,7 +151,6 @@ def _has_paired_rows(table: Table, cells: Column) -> bool:
         return False
     process = table.fields["process"].cells.codes
     order = np.argsort(process, kind="stable")
-    # pair the first row of each process with its second, the third with the fourth, and so on
     position = np.arange(len(order)) - np.searchsorted(process[order], process[order])
     odd = np.flatnonzero(position % 2)
     firsts, seconds = order[odd - 1], order[odd]
@@ -212,7 +187,6 @@ def has_retry_ids(table: Table) -> bool:
 
 
 def _are_pairs(ids: Column) -> bool:
-    """Return whether no id has more than two rows, and some have two."""
     return bool(np.bincount(ids.codes[~ids.mark_empty()]).max(initial=0) == 2)
 
 
@@ -235,7 +209,7 @@ def with_transaction_ids(table: Table) -> Table:
     This table has no column of ids, so one is added, in which these three rows have the same made-up id.
     """
     names = set(table.calls.names.distinct)
-    # Some rows must be markers such as begin or commit, and some must be steps such as a read or a write.
+    # Some rows must be markers such as begin or commit, and some must be micro-operations.
     has_markers = names & TRANSACTION_VERBS and names & STEPS.keys()
     if has_markers and table.has("process", "key") and not table.has("micro") and not table.has("event"):
         ids = Column.of(_iter_transaction_ids(table))

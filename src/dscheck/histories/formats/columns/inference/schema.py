@@ -4,31 +4,13 @@
     ann     put  x    1      true   1000  50       h1
     ann     get  x    1      true   1060  5        h1
 
-The headers have given most columns a *role*, such as the key. `infer_schema` adds what takes the cells too:
-that each row is a whole operation, that `acked` is the outcome, and that `host` is unused.
+The headers have given most columns a role. `infer_schema` adds what takes the cells too: that each row is a
+whole operation, that `acked` is the outcome, and that `host` is unused.
 
-Other things remain ambiguous here: the unit of `ts`, and whether it is the start or the end. Each is a
-*question*, a `HistoryError` that names the option which answers it. All questions are raised together.
+Other things remain ambiguous here: the unit of `ts`, and whether it is the start or the end. All such
+questions are raised together.
 
 If a user's mapping function made the table, all roles are given, and little is inferred.
-
-A row is one of three kinds: a whole OPERATION, an EVENT (a call or a return), or a STEP of a transaction.
-These are the roles whose names do not explain them:
-
-    value                       a column that arguments and results share
-    event                       whether the row is a call or a return
-    call                        an id that pairs a call with its return, or that retries share
-    invoked, returned           the start and the end of a call
-    time                        the time of an event, or a time not yet known to be the start or the end
-    micro                       all steps (micro-operations) of a transaction, in one cell
-    begin_stamp, commit_stamp   the database's own timestamps of a transaction
-    ttl                         the time to live of a written value
-    final                       a flag on the reads that were taken after the system had recovered
-    echoed                      in dscheck's own CSV, a flag on results that only repeated the argument
-
-`table.named` has the roles that the user set with the option `columns`; an empty header there means that no
-column has the role. The `vocabulary` holds the user's other options for reading. In the text of a fix,
-`{columns=...}` stands for that option. A `Status` is the meaning of an outcome cell, such as OK or UNKNOWN.
 """
 
 from __future__ import annotations
@@ -73,24 +55,19 @@ from dscheck.histories.vocabulary import current_vocabulary
 
 _INTERVAL_ROLES: Final = ("invoked", "returned", "duration")
 _COMMON_ROLES: Final = {*OPERATION_ROLES, "outcome", "error", "ttl", "final", "echoed"}
-"""The roles that every kind of rows uses."""
 _OWN_ROLES: Final = {
     RowKind.OPERATION: {"micro", "begin_stamp", "commit_stamp"},
     RowKind.EVENT: {"event", "time", "call"},
     RowKind.STEP: {"transaction"},
 }
-"""The further roles of each kind."""
 
 
 @dataclass(frozen=True)
 class Schema:
-    """What the rows and columns of a table mean."""
-
     table: Table
     """The table with exactly the roles that are used, and with its times as plain numbers or ISO dates."""
     kind: RowKind
     unused: tuple[Field, ...]
-    """The columns that have no role."""
     is_call: Mask
     """The rows that the event column marks as calls; all rows if there is no such column."""
     statuses: Column
@@ -100,7 +77,6 @@ class Schema:
     may_overlap: bool
     """Whether the calls have ids, so that those of one process may overlap."""
     guesses: tuple[Guess, ...]
-    """What was inferred, for the report."""
 
 
 def infer_schema(table: Table) -> Schema:
@@ -133,7 +109,6 @@ def infer_schema(table: Table) -> Schema:
         questions.add(missed_roles.iter_function_questions(table))
     questions.raise_any()
     if kind is RowKind.OPERATION:
-        # An empty status is doubtful if other calls of the function say ok; `mark_unstated` marks those.
         # Without times, `is_call` is true for every row here, so all calls count as returned.
         has_returned = is_call if intervals is None else intervals[1] != NEVER
         statuses = mark_unstated(table, statuses, has_returned)
@@ -149,7 +124,6 @@ def rename_functions(table: Table) -> Table:
     This must come first, since a function's name decides whether its `value` is an argument or a result.
     """
     vocabulary = current_vocabulary()
-    # note the options that the reader of tables applies itself
     vocabulary.applied |= {"functions", "outcomes", "decimal", "ignore"}
     if not vocabulary.functions or not table.has("function"):
         return table
@@ -159,7 +133,6 @@ def rename_functions(table: Table) -> Table:
 
 
 def _infer_roles(table: Table, questions: Questions) -> Table:
-    """Add and remove the roles that depend on the cells as well as the headers."""
     for role in filter(table.has, (*ID_ROLES, "key", *VALUE_ROLES)):
         with questions.collect():
             check_mixed_types(table.fields[role], role)
@@ -260,7 +233,6 @@ def _with_start_or_end(table: Table, kind: RowKind) -> Table:
 
 
 def _iter_time_questions(table: Table) -> Iterator[HistoryError]:
-    """Yield a question for each thing that is missing to give the rows their intervals."""
     times = table.headers(*_INTERVAL_ROLES)
     if table.has("time", "duration"):
         header = table.roles.header("time")
@@ -285,7 +257,6 @@ def _iter_time_questions(table: Table) -> Iterator[HistoryError]:
 def _check_rows(
     table: Table, kind: RowKind, unused: tuple[Field, ...], is_call: Mask, questions: Questions
 ) -> None:
-    """Add questions about the rows that lack something, and about the columns that may have it."""
     if kind is RowKind.STEP:
         with questions.collect():
             missed_roles.check_thread_id(table)
@@ -310,7 +281,6 @@ def _check_rows(
 
 
 def _with_event_statuses(table: Table, statuses: Column) -> Column:
-    """Merge the statuses of the rows with those in the event column, such as `ok` and `fail`."""
     if not (events := table.fields.get("event")):
         return statuses
     words = events.with_cells(events.words)

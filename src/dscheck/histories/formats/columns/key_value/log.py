@@ -7,16 +7,6 @@ as a column `If-Match` for the role `if_match`. The reader of such a column take
 2. `reject` raises an error if some cell does not fit the role.
 3. `details.arguments.add` or `details.results.add` stores the codes as a field, such as `if_version`.
 4. `use` notes that the column was understood.
-
-The `mark` methods return a Boolean mask with an entry for each operation.
-
-A *role* is the meaning of a column. A `Field` is a column with its header. It has `cells` as they were
-logged, and the same as `words`, in lower case. That differs from a *field* of an argument or result, such as
-`if_version`. A *code* is the integer by which the history stores a value.
-
-The table's rows are not always the operations: if the rows are *events*, a call and its return have one each.
-A *status* is the meaning of a cell such as `412` or `timeout`. The *outcome* is what the history makes of it:
-ok, failed or indeterminate.
 """
 
 from __future__ import annotations
@@ -48,10 +38,9 @@ _PLACEHOLDERS: Final = PLACEHOLDERS | {"unknown"}
 
 @dataclass
 class Log:
-    """The state of recognition. Each array has one entry for each operation of `history`."""
+    """The state of recognition. Each array and mask has one entry for each operation of `history`."""
 
     table: Table
-    """Its `fields` are the columns that already have a role, and `named` has the user's header for a role."""
     history: History
     commands: Column
     """The function as it was logged, in lower case: `setnx`, where `history` has `put`."""
@@ -64,7 +53,6 @@ class Log:
     candidates: dict[str, list[Field]]
     """For each role, the columns that may have it."""
     details: Details = field(default_factory=Details)
-    """The fields that the readers add to the arguments and results."""
     used: set[str] = field(default_factory=set)
     """The headers of the columns that were understood."""
     has_versions: bool = False
@@ -72,9 +60,7 @@ class Log:
     with_status_as_result: list[int] = field(default_factory=list)
     """The operations whose status looks like a failure but is a result, such as 412."""
     guesses: list[Guess] = field(default_factory=list)
-    """How the input was interpreted, as (subject, interpretation), for the report."""
     omissions: list[Omission] = field(default_factory=list)
-    """What the check leaves out, for the report."""
 
     @property
     def has_revisions(self) -> bool:
@@ -82,7 +68,6 @@ class Log:
         return "versions" in self.details.options
 
     def is_named(self, *roles: str) -> bool:
-        """Return whether the user has named the column of one of these roles."""
         return any(map(self.table.named.get, roles))
 
     def is_result_shared(self, *roles: str) -> bool:
@@ -92,7 +77,6 @@ class Log:
         )
 
     def mark_meaning(self, *statuses: Status) -> Mask:
-        """Return a mask of the operations that have one of these statuses."""
         return self.statuses.map(statuses.__contains__, np.bool_)
 
     def mark_statuses(self, pattern: str) -> Mask:
@@ -106,20 +90,16 @@ class Log:
         return marked[self.returns]
 
     def mark_ok(self, *functions: str) -> Mask:
-        """Return a mask of the operations of these functions whose outcome is ok."""
         marked: Mask = self.history.calls(*functions) & (self.history.outcome == OK)
         return marked
 
     def mark_commands(self, *commands: str) -> Mask:
-        """Return a mask of the operations that were logged with one of these commands."""
         return self.commands.map(commands.__contains__, np.bool_)
 
     def mark_arguments(self, *names: str) -> Mask:
-        """Return a mask of the operations whose argument has one of these fields."""
         return np.zeros(len(self.history), np.bool_) | self.details.arguments.mark(*names)
 
     def reject(self, invalid: Mask, problem: str, fix: str = "read the log with a mapping") -> None:
-        """Raise HistoryError at the first of the `invalid` operations, if there is one."""
         if invalid.any():
             check_rows(invalid, self.history.line.tolist(), problem, fix)
 
@@ -152,7 +132,6 @@ class Log:
         return Field(column.header, cells, self.history.line.tolist())
 
     def encode(self, column: Field, parse: Callable[[Any], Any]) -> Codes:
-        """Return the code of each parsed cell, and NIL for an empty one."""
         code = self.history.values.code
         return column.parse(lambda cell: NIL if is_empty(cell) else code(parse(cell)), np.int64)
 

@@ -1,22 +1,9 @@
 """Find the columns of a key-value store's log that may hold versions, conditions or expiry, by their headers.
 
-A column's *role* says what it holds. The general table reader has already assigned roles such as `key` and
-`value`. This module suggests the further roles of a store:
-
 >>> [_guess_role(header) for header in ("If-Match", "response.etag", "ttl_ms", "app.version")]
 ['if_match', 'version', 'ttl', '']
 
 These are only candidates. Other modules decide by the cells whether a column really has the role.
-
-Of a `Table`, this module uses:
-
-* `all_fields`: every column, as a `Field` with a `header`, `cells`, and a mask `filled` of its non-empty
-  rows;
-* `fields` and `roles.columns`: the column, and its index, for each role that is assigned so far;
-* `named`: the header that the user has given for a role. An empty one says that no column has the role;
-* `calls`: the function of each row.
-
-On a column of cells, `take` selects rows, `recode` maps it to another column, and `map` to a numpy array.
 """
 
 from __future__ import annotations

@@ -4,25 +4,9 @@
     setnx  x    a      e1    true
     get    x           e1    a
 
-`recognise` is the entry point. It renames the store's *commands* to plain functions, here `setnx` to `put`,
-and reads the table as any other. It then collects the *details* that those operations lack: that the write
-had the condition "if absent" and succeeded, and that both calls saw version `e1`. `translation` adds them to
-the operations.
-
-Terms:
-
-* A *role* is the meaning of a column, such as `key`. `table.has(role)` is whether a column has it, and
-  `table.named` has the columns that the user has named for roles. STORE_ROLES are those that only such a
-  store has, like `if_match`. The *candidates* for one are the named column, or else those whose headers
-  suggest it.
-* `versioned-kv` is the data type of such a store. STORE_FUNCTIONS maps each command to its plain function.
-* The `Schema` says how the rows are read. By its `kind`, a row is a whole operation, an EVENT (a call or a
-  return), or a STEP of a transaction. `Cells` has the parsed cells, whose `evidence` is what each row says
-  about its outcome.
-* The `Log` is the state that the readers of the columns share: the plain operations, the details so far, and
-  in `used` the headers that were understood. The other columns are *unused*, and are reported.
-* A write is *refused* if its condition was false. That is a result, and not a failure.
-* `recode` applies a function to each cell of a column, and `combine` to the cells of several columns.
+`recognise` renames the store's commands to plain functions, here `setnx` to `put`, and reads the table as any
+other. It then collects the details that those operations lack: that the write had the condition "if absent"
+and succeeded, and that both calls saw version `e1`.
 """
 
 from __future__ import annotations
@@ -104,11 +88,9 @@ class Recognised(NamedTuple):
     cells: Cells
     details: Details
     omissions: list[Omission]
-    """What the check will leave out or cannot be sure of, for the report."""
 
 
 def needs_versioned(table: Table) -> bool:
-    """Return whether the user has named a role of a store, or no other data type has the commands."""
     return any(map(table.named.get, STORE_ROLES)) or not fit_one_type(set(table.calls.names.distinct) - {""})
 
 
@@ -153,7 +135,6 @@ def _find_store_columns(table: Table, commands: Column) -> dict[str, list[Field]
     Raises HistoryError if it evidently is such a log, but lacks a column or has an unknown command.
     """
     user_named_role = any(map(table.named.get, STORE_ROLES))
-    # A column with the role `micro` holds the steps of transactions, which this data type lacks.
     if not table.has("function", "key") or table.has("micro"):
         if user_named_role:
             raise HistoryError(
@@ -191,7 +172,6 @@ def _check_ttl_is_duration(table: Table, candidates: Mapping[str, list[Field]]) 
 
 
 def _with_plain_functions(table: Table, commands: Column, candidates: Mapping[str, list[Field]]) -> Table:
-    """Replace each command by its function, and keep only the roles of plain operations."""
     # If the expected value or version has its own column, a cas is a put with a condition.
     renamed = {"cas": "put"} if candidates.keys() & {"if_value", "if_match"} else {}
     if not any(map(table.has, VALUE_ROLES)):
@@ -253,7 +233,6 @@ def separate_watches(schema: Schema, cells: Cells) -> tuple[Schema, Cells]:
 
 
 def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[str, list[Field]]) -> Log:
-    """Build the plain operations, and find the rows of their calls and returns."""
     # A status may be ambiguous, and an operation needs its details if it is ok under any interpretation. So
     # the evidence that only may mean a failure is removed here. `_finish` gathers it again.
     cells = replace(
@@ -265,8 +244,7 @@ def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[
     if not history.ordered_in_time:
         fix = "name their columns: {columns=invoked=...,returned=...}"
         raise HistoryError("versions, conditions and expiry are checked only with times", fix=fix)
-    # `calls` has the table row in which each operation begins, and `owners` has that row for every row of the
-    # table. `partners` maps a call's row to that of its return, or to itself if there is no other.
+    # `partners` maps a call's row to that of its return, or to itself if there is no other.
     partners = np.arange(len(cells.lines))
     is_return = operations.owners != partners
     partners[operations.owners[is_return]] = np.flatnonzero(is_return)
@@ -281,10 +259,7 @@ def _start_log(schema: Schema, cells: Cells, commands: Column, candidates: dict[
 
 
 def _read_details(log: Log) -> None:
-    """Fill `log.details`.
-
-    Requests come first, since the meaning of a reply depends on the call's condition.
-    """
+    """Requests come first, since the meaning of a reply depends on the call's condition."""
     creates = log.mark_commands(*CREATING_COMMANDS)
     log.details.arguments.add("if_absent", creates, log.history.values.code(True))
     _read_columns(log, _REQUEST_READERS)
@@ -322,7 +297,6 @@ def _read_columns(log: Log, readers: Readers) -> None:
 
 
 def _finish(log: Log, schema: Schema, cells: Cells) -> Recognised:
-    """Update the schema and the cells: the understood columns are not unused, and refused writes are ok."""
     unused = tuple(column for column in schema.unused if column.header not in log.used)
     # The rows whose status looks like a failure but is a result, such as HTTP 412 for a refused write.
     is_result = np.zeros(len(cells.lines), np.bool_)
@@ -334,8 +308,7 @@ def _finish(log: Log, schema: Schema, cells: Cells) -> Recognised:
         with_conditions(schema.table, gather_evidence(schema.table, schema.statuses, unused), is_conditional),
         is_result,
     )
-    # The report lists each guess: here, the function that a command was taken for. The readers' guesses about
-    # a role replace those of the schema.
+    # The readers' guesses about a role replace those of the schema.
     renamed = [
         Guess.of_renaming(command, STORE_FUNCTIONS[command])
         for command in log.commands.distinct

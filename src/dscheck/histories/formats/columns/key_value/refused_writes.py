@@ -1,17 +1,12 @@
-"""Decide which calls in a key-value store's table were *refused*: they ran, but their condition was false.
+"""Decide which calls in a key-value store's table were refused.
 
     op     key  value  result
     setnx  x    a      1
     setnx  x    b      0
 
 These writes get the results `{"succeeded": True}` and `{"succeeded": False}`. Unlike a failure, a refusal
-says something about the state, and so can be checked. It may show in the *reply*, the cell with what the call
-returned, or in the *status*, the cell of a column for outcomes or errors. In the second case,
-`treat_as_result` makes the operation ok.
-
-The `Log` has one entry for each operation. Its `mark` methods return masks, and `reject` raises HistoryError
-if a mask has any operation.
-After `note_uncertain`, a violation counts only if it remains without that field.
+says something about the state, and so can be checked. It may show in the reply, or in a column of outcomes or
+errors. In the second case, `treat_as_result` makes the operation ok.
 """
 
 from __future__ import annotations

@@ -4,15 +4,7 @@
     put  x    b              a
     del  x           1       b
 
-The delete gets the result `{"count": 1, "previous": {"value": "b"}}`. Its *reply* is the cell with what it
-returned, here 1. `recognition` calls the `read_` functions, which add fields to `log.details.results`.
-
-The `Log` has one entry for each operation. Its `mark` methods return masks, and `reject` raises HistoryError
-if a mask has any operation.
-After `note_uncertain`, a violation counts only if it remains without that field.
-
-Values are integer codes: NIL is that of nil, and UNSET stands for a field that is left out. A *role* is the
-meaning of a column, such as `previous`. It is *named* if the user has given its column.
+The delete gets the result `{"count": 1, "previous": {"value": "b"}}`.
 """
 
 from __future__ import annotations
@@ -53,7 +45,6 @@ def get_replies(log: Log) -> Codes:
 
 
 def mark_replies(log: Log, replies: tuple[Any, ...]) -> Mask:
-    """Return a mask of the operations whose plain result is one of these values."""
     return np.isin(get_replies(log), list(map(log.history.values.code, replies)))
 
 
@@ -62,7 +53,6 @@ def encode_flags(log: Log, flags: Mask) -> Codes:
 
 
 def check_read_results(log: Log) -> None:
-    """Raise HistoryError if the reads fill the column of written values, and never that of results."""
     values, results, reads = log.table.argument_field, log.table.result_field, log.mark_ok("get")
     if values and results and not log.is_named("result") and not results.filled[log.returns[reads]].any():
         problem = f"the read fills {values.header}, but no read fills {results.header}"
@@ -87,14 +77,13 @@ def read_existence(log: Log) -> None:
 
 
 def read_count(log: Log, column: Field, role: str) -> None:
-    """Read how many keys each delete removed."""
     counts = log.encode(log.take_cells(column, role, "delete", "delete_prefix"), parse_count)
     rows = log.mark_ok("delete", "delete_prefix") & (counts != NIL)
     if not rows.any():
         return
     log.details.results.add("count", rows, counts)
-    # An integer is its own code. A column `deleted` that is always 1 may only flag the rows of deletes, and a
-    # column that is always 0 may be an unset field.
+    # A column `deleted` that is always 1 may only flag the rows of deletes, and a column that is always 0 may
+    # be an unset field.
     may_be_flag = (counts[rows] == 1).all() and column.header_words == {"deleted"}
     if (may_be_flag or not counts[rows].any()) and not log.is_named(role):
         remedy = f"if it is a count, use {format_option('columns', f'count={column.header}')}"
@@ -112,8 +101,8 @@ def read_delete_results(log: Log) -> None:
     if "count" in log.details.results or log.is_result_shared("previous", "revision") or not rows.any():
         return
     is_single = log.history.calls("delete")
-    # False counts as 0, and true as 1 for a delete of one key. An integer is its own code, and the codes from
-    # COMPOUND on stand for other values. So the range test also rejects replies that are no integers.
+    # False counts as 0, and true as 1 for a delete of one key. The range test on the codes also rejects
+    # replies that are no integers.
     counts = np.select([is_single & (replies == code(True)), replies == code(False)], [1, 0], replies)
     most = np.where(is_single, 1, COMPOUND - 1)
     log.reject(rows & ((counts < 0) | (counts > most)), "the result of delete is not a count")
@@ -133,7 +122,6 @@ def read_delete_results(log: Log) -> None:
 
 
 def _may_echo_values(log: Log, rows: Mask) -> bool:
-    """Return whether the replies of at least half of these operations are values that their keys have had."""
     history = log.history
     values = np.where(history.calls("get"), history.result, log.details.arguments.get("value", UNSET))
     entries = set(zip(history.key.tolist(), values.tolist(), strict=True))
@@ -172,7 +160,6 @@ def read_previous(log: Log, column: Field, role: str) -> None:
 
 
 def read_keys(log: Log, column: Field, role: str) -> None:
-    """Read the keys that each listing returned."""
     _add_entries(log, log.take_cells(column, role, "list"))
     if "list" in log.history.functions:
         log.use(column, role)
@@ -194,7 +181,6 @@ def _parse_keys(cell: Any) -> list[Any]:
 
 
 def read_more(log: Log, column: Field, role: str) -> None:
-    """Read whether each listing was cut short."""
     flags = log.encode(log.take_cells(column, role, "list"), parse_flag)
     if (flags != NIL).any():
         log.details.results.add(role, flags != NIL, flags)

@@ -5,23 +5,8 @@
 
 The argument of this write gets the fields `{"value": "a", "if_absent": True, "ttl": 0.5}`.
 
-`recognition` calls a `read_` function for each column whose header suggests its role. The function checks
-that the cells fit, adds a field to `log.details.arguments`, and marks the column as used. If they do not fit,
-it raises HistoryError. It accepts more if the user has named the column (`log.is_named`). Values are stored
-as integer codes, of which NIL stands for an empty cell.
-
-Terms:
-
-* The `Log` is the state that these functions share. Its `history` has the plain operations, and its
-  `candidates` has the columns that may have each role.
-* A *role* is the meaning of a column, such as `ttl` or `if_value`. A *field* is a part of an argument, but
-  the class `Field` is a column with its header.
-* A *command* is the name that was logged, such as `setex`. A *function* is what it stands for, such as `put`.
-* `log.mark_commands`, `log.mark_arguments` and `history.calls` return a mask of the operations that have one
-  of the given commands, fields or functions. `mark_ok` is like `calls`, for successful operations.
-* `log.take_cells(column, role, *functions)` gives each operation its cell, and raises an error if the column
-  is set for any other function. `log.reject(mask, problem)` raises one if the mask has any operation.
-* A *mapping*, which some errors suggest, is a user's function that reads the log instead.
+Each `read_` function raises HistoryError if the cells do not fit the role. It accepts more if the user has
+named the column.
 """
 
 from __future__ import annotations
@@ -82,10 +67,6 @@ def parse_tag(cell: Any) -> Any:
 
 
 def read_values(log: Log) -> None:
-    """Make the plain argument of each write its field `value`.
-
-    The `[old, new]` of a cas also gives `if_value`.
-    """
     history, arguments = log.history, log.details.arguments
     old, new = history.argument.copy(), history.argument.copy()
     for row in np.flatnonzero(history.calls("cas")).tolist():
@@ -113,7 +94,6 @@ def read_flag(log: Log, column: Field, role: str) -> None:
 
 
 def read_if_value(log: Log, column: Field, role: str) -> None:
-    """Read the values that conditional writes expect."""
     column = log.take_cells(column, role, "put", "delete")
     # A header such as `expected` does not say what is expected. If the table has versions, and no other
     # column has the expected version (`if_match`), this one may have it.
@@ -166,7 +146,6 @@ def read_ttl(log: Log, column: Field, role: str) -> None:
     # In Redis, EXPIRE with a time of 0 or less deletes the key. Such a call gets no time to live.
     deletes_now = texts.map(lambda text: bool(_NOT_POSITIVE.fullmatch(text)), np.bool_)
     deletes_now &= log.mark_commands(*DELETING_COMMANDS)
-    # Each row's text with the unit that applies to it; None for an empty cell.
     pairs = combine(lambda cell, unit: (cell, unit) if cell else None, texts.replace(deletes_now, ""), units)
     try:
         codes = log.encode(column.with_cells(pairs), lambda pair: _parse_seconds(*pair))
@@ -206,7 +185,7 @@ def _parse_seconds(text: str, unit: str | None) -> float | None:
 def choose_tolerance(log: Log) -> None:
     """Narrow the tolerance for early expiry, if the default of 1 second is too wide for the times to live.
 
-    The *tolerance* is how much too early a key may expire without a violation. With the default, a key that
+    The tolerance is how much too early a key may expire without a violation. With the default, a key that
     should live for 0.5 s could vanish at once. So the tolerance becomes a tenth of the shortest time to live,
     here 0.05 s, but no less than the resolution of the log's times. The option `late` keeps the tolerance for
     late expiry at 1 second.
@@ -226,7 +205,6 @@ def read_lease(log: Log, column: Field, role: str) -> None:
     if "grant" not in log.history.functions and not log.is_named(role):
         raise HistoryError(f"no row grants a lease, so {column.header} may be a duration")
     codes = log.encode(column, parse_tag)
-    # A small integer is its own code, so the code 0 is the lease 0.
     log.details.arguments.add(role, (codes != NIL) & (codes != 0), codes)
     log.use(column, role)
 
@@ -234,7 +212,6 @@ def read_lease(log: Log, column: Field, role: str) -> None:
 def _read_argument(
     name: str, functions: tuple[str, ...], parse: Callable[[Any], Any], log: Log, column: Field, role: str
 ) -> None:
-    """Add the parsed cells as the field `name` of the argument, which only these functions can have."""
     codes = log.encode(log.take_cells(column, role, *functions), parse)
     if (codes != NIL).any():
         log.details.arguments.add(name, codes != NIL, codes)
@@ -250,7 +227,6 @@ read_from_revision: Final = partial(
 
 
 def check_requests(log: Log) -> None:
-    """Raise HistoryError if a call lacks something that its command needs, or has more than was read."""
     history, has = log.history, log.mark_arguments
     fix = "name its column, as in {columns=ttl=...:s}; then an empty cell means no expiry"
     lacks_ttl = log.mark_commands(*EXPIRING_COMMANDS, "grant", "touch") & ~has("ttl")

@@ -4,19 +4,9 @@
     details:  the argument has value "b" and if_version 7; the result has succeeded False
     output:   put(x, {"value": "b", "if_version": 7}) -> {"succeeded": False}
 
-A `versioned-kv` is the data type of stores such as etcd, whose arguments and results are maps. The *plain*
-history has only the function, key, value and outcome of each row of a table, and `Details` has the rest.
-
-A history may have *alternative readings*: other interpretations of ambiguous cells. Each has a `change`, a
-function that turns the history into that reading. There are two kinds:
-
-    weaker    has no `doubts`; a violation counts only if this reading has one too
-    stricter  has `doubts`, which keep the verdict from being "holds" until this reading has passed too
-
-`translate` translates the readings of the plain history too. If some details are uncertain, it adds a weaker
-reading without them.
-
-Values are stored as integer codes, of which NIL stands for nil.
+The alternative readings of the plain history are translated too. Here, one without doubts is called weaker,
+since it may explain a violation, and one with doubts stricter. If some details are uncertain, a weaker
+reading without them is added.
 """
 
 from __future__ import annotations
@@ -56,7 +46,6 @@ class Maps(dict[str, Codes]):
     """A small dict for each operation, such as its argument, stored as one array of codes for each field."""
 
     def add(self, name: str, rows: Mask, codes: Codes | int) -> None:
-        """Set a field in some of the maps."""
         if rows.any():
             self[name] = np.where(rows, codes, self.get(name, UNSET))
 
@@ -86,7 +75,6 @@ class Uncertainty(NamedTuple):
     """The field of the argument or the result, or "outcome"."""
     rows: Mask
     cause: str
-    """For the report, as is `remedy`: what is uncertain."""
     remedy: str
 
 
@@ -98,17 +86,16 @@ class Details:
     results: Maps = field(default_factory=Maps)
     uncertainties: list[Uncertainty] = field(default_factory=list)
     dropped: list[int] = field(default_factory=list)
-    """The rows that are no operations, such as an event that is a part of a later row's response."""
+    """The history rows that are no operations, such as an event that is a part of a later row's response."""
     deletions: list[int] = field(default_factory=list)
     """The calls of `expire` that delete their key, because its time is 0."""
     unsure_deletions: list[int] = field(default_factory=list)
     """Those of them that may instead keep it forever."""
     options: dict[str, Any] = field(default_factory=dict)
-    """The options of the data type, which go into the history's metadata (`hints`)."""
+    """The options of the data type, which go into `History.hints`."""
 
 
 def translate(plain: History, details: Details) -> History:
-    """Translate a history, with its alternative readings."""
     history, alternatives = _translate(plain, details), []
 
     def as_change(read: Callable[[], History]) -> Change:
@@ -154,14 +141,12 @@ def _breaks_ranges(plain: History, other: History) -> bool:
 
 
 def _translate_stricter(plain: History, change: Change, details: Details) -> History:
-    """Translate a reading that must pass too. Raises HistoryError if it cannot be checked."""
     if _breaks_ranges(plain, other := change(plain)):
         raise HistoryError("under another reading, the keys do not match the prefixes")
     return _translate(other, details)
 
 
 def _translate_weaker(plain: History, change: Change, details: Details) -> History:
-    """Translate a reading that may explain a violation. Operations that it cannot express are left out."""
     if _breaks_ranges(plain, other := change(plain)):
         # A call that is marked as failed is left out of the check. Listings and watches only read, so the
         # other calls stay valid without them. A `delete_prefix` may have deleted any key, so if the history
@@ -195,7 +180,6 @@ def _translate_certain(plain: History, details: Details) -> History:
 
 
 def _translate(plain: History, details: Details) -> History:
-    """Translate with all details, and without alternative readings."""
     values, results = plain.values, Maps(details.results)
     # Two fields come from the plain result, and not from the details, because an alternative reading may
     # change that result. A get has the `value` that it read, unless it only reports whether the key `exists`.
@@ -228,5 +212,4 @@ def _translate(plain: History, details: Details) -> History:
     )
     if not details.dropped:
         return history
-    # The dropped rows leave gaps in the numbering of invocations and completions, which must be closed.
     return renumber_positions(select_rows(history, np.delete(np.arange(len(plain)), details.dropped)))

@@ -4,9 +4,7 @@
     put  x    a      e1          {"value": "a", "if_version": "e1"}
     put  x    b      *           {"value": "b", "if_present": True}
 
-On the right is the argument that each write gets. `arguments.add(name, mask, codes)` sets one such field,
-from the integer codes of the cells. NIL is the code of an empty cell, and UNSET removes the field.
-After `note_uncertain`, a violation counts only if it remains without that field.
+On the right is the argument that each write gets.
 """
 
 from __future__ import annotations

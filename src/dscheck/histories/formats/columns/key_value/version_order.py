@@ -6,9 +6,6 @@
 
 An opaque version, such as an ETag, may fall. But if the user expects these numbers to rise with each write,
 the log has a violation that the check would not see.
-
-Cells are integer *codes*, in arrays with one element for each operation. A number is its own code, and codes
-from COMPOUND up stand for texts. NIL (an empty cell) and UNSET (a field that is left out) are negative.
 """
 
 from __future__ import annotations
@@ -33,10 +30,7 @@ from dscheck.histories.values import COMPOUND, Codes
 
 
 def doubt_order(log: Log, column: Field, numbers: Codes) -> Iterator[Omission]:
-    """Yield a doubt, which turns "holds" into "undecided", if a write repeats or lowers a number.
-
-    The column was read as opaque tags, which may do that. But if it is a revision, that is a violation.
-    """
+    """Yield a doubt if a write repeats or lowers a number."""
     history = log.history
     is_number = (numbers > 0) & (numbers < COMPOUND)
     # A 1 suggests a counter for each key, which may restart when the key is deleted or expires. So such keys

@@ -6,12 +6,9 @@
     put(y, c)         2              3
     get(x) -> a       1              3
 
-The version of an *entry* (a key with its value) changes when that key is written, and a read repeats the
-version of the write that it saw. The *store's* revision is one counter for the writes to all keys. Most cells
-must fit a pattern, but not all, since the others may be the bugs to find.
-
-Cells are integer *codes*, in arrays with one element for each operation. A number is its own code, and codes
-from COMPOUND up stand for texts. NIL (an empty cell) and UNSET (a field that is left out) are negative.
+The version of an entry changes when that key is written, and a read repeats the version of the write that it
+saw. The store revision counts the writes to all keys. Most cells must fit a pattern, but not all, since the
+others may be the bugs to find.
 """
 
 from __future__ import annotations
@@ -129,7 +126,6 @@ def has_unwritten_versions(log: Log, codes: Codes) -> bool:
         for key, value, version, end in reads
         if end < first_written.get((key, version), NEVER)
     }
-    # For each key and value, the number of such versions.
     unwritten: Counter[tuple[int, ...]] = Counter((key, value) for key, value, _ in seen)
     if not unwritten:
         return False
@@ -172,7 +168,6 @@ def is_store_wide(log: Log, numbers: Codes) -> bool:
 
 
 def _pair_by_key(history: History, rows: Mask) -> tuple[Rows, Rows]:
-    """Return each of these operations that has a successor on its key, and that successor."""
     ordered = np.flatnonzero(rows)[np.argsort(history.key[rows], kind="stable")]
     is_pair = history.key[ordered[:-1]] == history.key[ordered[1:]]
     return ordered[:-1][is_pair], ordered[1:][is_pair]
@@ -191,24 +186,20 @@ def _measure_rises(history: History, numbers: Codes, rows: Mask, *, by: int) -> 
 
 
 def mark_writes(log: Log) -> Mask:
-    """Return a mask of the writes that certainly took effect."""
     refused = log.details.results.get("succeeded", UNSET) == log.history.values.code(False)
     writes: Mask = log.mark_ok("put", "cas") & np.logical_not(refused)
     return writes
 
 
 def mark_hits(log: Log) -> Mask:
-    """Return a mask of the reads that found their key."""
     exists = log.details.results.get("exists", UNSET) == log.history.values.code(True)
     hits: Mask = exists | (log.mark_ok("get") & (log.history.result != NIL))
     return hits
 
 
 def zip_rows(rows: Mask, *columns: Codes) -> list[tuple[int, ...]]:
-    """Return a tuple of the columns' entries for each of these operations."""
     return list(zip(*(column[rows].tolist() for column in columns), strict=True))
 
 
 def get_values(log: Log) -> Codes:
-    """Return the value that each operation wrote or read."""
     return np.where(log.history.calls("get"), log.history.result, log.details.arguments.get("value", UNSET))

@@ -6,16 +6,9 @@
     get  x    b      2
 
 The header does not suffice: `version` may be that of the application. But here it changes with each write,
-and the read repeats that of the write it saw. So it is the version of the *entry*, which is a key with its
-value. If reads instead repeat the numbers of writes to other keys, a column `revision` is that of the whole
-*store*. Unless the user names a column, its cells must show what it is. Most of them suffice, since the
-others may be the bugs to find.
-
-A *tag* is an opaque version, such as an ETag, and a *revision* comes from one rising counter for the store.
-`version_patterns` has the tests of the cells.
-
-Cells are integer *codes*, in arrays with one element for each operation. A number is its own code, and codes
-from COMPOUND up stand for texts. NIL (an empty cell) and UNSET (a field that is left out) are negative.
+and the read repeats that of the write it saw. So it is the version of the entry. If reads instead repeat the
+numbers of writes to other keys, a column `revision` is that of the whole store. Unless the user names a
+column, its cells must show what it is.
 """
 
 from __future__ import annotations
@@ -133,7 +126,6 @@ def _add_store_revisions(log: Log, column: Field, codes: Codes) -> None:
 
 
 def _add_entry_versions(log: Log, column: Field, codes: Codes, role: str) -> None:
-    """Add the cells to the results as the version of the entry that each call wrote or found."""
     is_given = codes != NIL
     # 0 stands for no version, unless reads find entries that have it
     if role == "mod_revision" or not (codes[mark_hits(log)] == 0).any():

@@ -5,10 +5,6 @@
 
 Each such row is one event. It becomes an operation whose result is a list of `events`, here with the put of x
 at revision 5. `read_events` runs last, since it moves the row's other result fields into the event.
-
-The `Log` has one entry for each operation. Its `mark` methods return masks, and `reject` raises HistoryError
-if a mask has any operation. Values are integer codes: NIL is that of nil, and UNSET stands for a field that
-is left out.
 """
 
 from __future__ import annotations
@@ -30,7 +26,6 @@ from dscheck.histories.values import NIL, Codes
 
 
 def read_change(log: Log, column: Field, role: str) -> None:
-    """Read whether each event of a watch reports a put or a delete."""
     column = log.take_cells(column, role, "watch")
     rows, words = log.mark_ok("watch"), column.cells.recode(normalise_cell)
     log.reject(
@@ -57,7 +52,6 @@ def read_events(log: Log) -> None:
     if not rows.any():
         return
     log.reject(rows & (history.outcome != OK), "the row of a watch is not an event")
-    # An event's revision is in the field `version`.
     lacks_revision = (results.get("version", UNSET) == UNSET) | (not log.has_revisions)
     log.reject(rows & lacks_revision, "the event has no revision", "use {columns=mod_revision=...}")
     log.reject(rows & (not log.table.has("process")), "the event has no process", "use {columns=process=...}")
@@ -66,7 +60,6 @@ def read_events(log: Log) -> None:
     is_untyped = rows & (results.get("exists", UNSET) == UNSET)
     if (replies[rows] == NIL).all():
         log.reject(is_untyped, "the event may be a put or a delete", "use {columns=change=...}")
-    # An event is a map of all result fields of its row, with its key and value.
     fields = Maps({**results, "key": history.key})
     is_put = results.get("exists", UNSET) == values.code(True)
     fields.add("value", is_untyped | (is_put & (replies != NIL)), replies)
@@ -83,7 +76,6 @@ def read_events(log: Log) -> None:
 
 
 def _group_events(log: Log, rows: Mask, events: Codes) -> None:
-    """Replace the results of the watches in `rows` by lists of `events`, one for each watch and revision."""
     history, results, values = log.history, log.details.results, log.history.values
     # a watch is identified by its process, its argument, and its key unless it has a prefix
     selections = log.details.arguments.encode(rows, values)

@@ -1,6 +1,12 @@
 """Parse whole columns of a table into arrays.
 
-For times, `locales` first rewrites local spellings, with the help of `dates`. Then `times` finds the units
-and parses the numbers, and `intervals` gives each row its start and end. `values` encodes the values, keys
-and ids. `typed_cells` collects the arrays of all other roles than times.
+    locales       rewrites local spellings of numbers and times
+    dates         does that for dates and durations
+    times         infers the units, and parses the times
+    intervals     gives each row its start and end
+    values        encodes the values, keys and ids
+    typed_cells   `Cells`: the arrays of all roles other than times
+
+Parsed times are in nanoseconds, with NEVER for an empty cell. The *resolution* of a column of times is the
+value of its last digit.
 """

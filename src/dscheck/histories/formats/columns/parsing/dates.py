@@ -6,7 +6,7 @@
 ({'1.5s': '1500', 'PT0.25S': '250', '0:00:02': '2000'}, 'ms')
 
 Only the order of the times matters to a check. So a missing date, year or time zone is accepted if it cannot
-change that order, and is an error otherwise. The callers apply both functions to the columns of a table.
+change that order, and is an error otherwise.
 """
 
 from __future__ import annotations
@@ -161,7 +161,6 @@ def _split(text: str) -> _Parts | None:
 
 @lru_cache(maxsize=64)
 def _split_zone(rest: str) -> tuple[str, str, str] | None:
-    """Return the offset, the zone's name and the year that follow the clock."""
     if not (match := _ZONE.fullmatch(rest)):
         return None
     offset = f"{match['sign']}{match['hours']:0>2}:{match['minutes'] or '00'}" if match["sign"] else ""
@@ -302,7 +301,6 @@ def rewrite_durations(texts: Collection[str]) -> tuple[dict[str, str], str]:
 
 
 def _parse_durations(texts: Collection[str]) -> Iterator[tuple[str, int]]:
-    """Yield each text that is a duration, with its nanoseconds."""
     for text in texts:
         plain = text.strip().lower().removeprefix("pt")
         if clock := _TIMEDELTA.fullmatch(plain):

@@ -9,14 +9,8 @@ have begun at 100.9, and have taken 5.9. An interval that is too short could pro
 each is widened as far as rounding allows, here to just under 107. It is not widened into the next call of the
 same process, unless the two certainly overlap.
 
-`Clock.read_intervals` is the entry point. All times are in nanoseconds, and NEVER stands for an empty cell.
-
-* A column's *role* is its meaning: "invoked" for the start, "returned" for the end, "duration", "process", or
-  "time" for a single time that may be either end.
-* Its *resolution* is the value of its last digit, here 1 ms. A time is taken to be rounded down, so the true
-  one is less than one resolution later. A duration may be off by one resolution in either direction.
-* Its unit has one of four sources in `Units`. It is `named` by the header or an option, inferred `by_size` of
-  the numbers, as for Unix milliseconds, unnecessary for `dates`, or else `defaulted`.
+A time is taken to be rounded down, so the true one is less than one resolution later. A duration may be off
+by one resolution in either direction.
 """
 
 from __future__ import annotations
@@ -41,12 +35,11 @@ _SECOND_FRACTIONS: Final = (10**9, 10**8, 10**7)
 
 
 class Durations(NamedTuple):
-    """Bounds of rounded durations in nanoseconds, with NEVER for empty cells."""
+    """Bounds of rounded durations."""
 
     shortest: Times
     longest: Times
     resolution: int
-    """The value of their last digit."""
 
 
 class _Neighbours(NamedTuple):
@@ -55,7 +48,6 @@ class _Neighbours(NamedTuple):
     before: Rows
     after: Rows
     gaps: Times
-    """The distances between their times."""
     overlap: bool
     """Whether some pair certainly overlaps."""
 
@@ -67,10 +59,9 @@ class Clock:
     fields: Mapping[str, Field]
     units: Units
     is_from_mapping: bool = False
-    """Whether a user's mapping function produced the columns. Then advice on units names its options."""
 
     def times(self, role: str) -> Times | None:
-        """Return a role's times in nanoseconds, with NEVER for empty cells; None if no column has it."""
+        """Return a role's times; None if no column has it."""
         return parse_times(self.fields[role], self.units.get(role)) if role in self.fields else None
 
     @cached_property
@@ -124,7 +115,6 @@ class Clock:
         return possible[0] if len(possible) == 1 else None
 
     def read_intervals(self) -> tuple[Times, Times] | None:
-        """Return the times of invocation and completion, or None if the rows have none."""
         starts, ends = map(self.times, _START_AND_END)
         if starts is None or ends is None:
             if starts is not None:
@@ -156,8 +146,8 @@ class Clock:
     def _derive_ends(self, starts: Times) -> Times:
         """Return the latest ends that rounding allows, but none after the process's next sequential call.
 
-        `_find_sequential` says which next calls are *sequential*. In the module's example, the write starts
-        before 101 and lasts at most 6. If ann's next call started at 106, the write would end there instead.
+        In the module's example, the write starts before 101 and lasts at most 6. If ann's next call started
+        at 106, the write would end there instead.
         """
         before, after = self._find_sequential("invoked", starts)
         ends = _shift(_shift(starts, self.units.resolution("invoked") - 1), self.durations.longest)
@@ -209,7 +199,7 @@ class Clock:
     def _find_sequential(self, role: str, times: Times) -> tuple[Rows, Rows]:
         """Return the earlier and the later rows of the consecutive calls of a process that need not overlap.
 
-        Such calls are *sequential*: the process is assumed to have waited for the first before the second.
+        Such calls count as sequential: the process is assumed to have waited for the first before the second.
 
         This also tests a unit that was inferred by size. A time of 13 digits is taken for Unix milliseconds,
         but may also be nanoseconds since boot. Suppose that two starts differ by 8, and that the first call

@@ -6,16 +6,8 @@
 >>> list(rewriter.fields["invoked"].cells), list(map(str, rewriter.guesses))
 (['1234.5', '1240.25'], ['decimal separator=comma'])
 
-Afterwards each time is *plain*: a number with at most a decimal point, or an ISO 8601 date. This happens
-before the units of the times are inferred.
-
-Terms:
-
-* A *role* is the meaning of a column: "time", "invoked" or "returned" for times, "duration", and "argument",
-  "result" or "value" for values.
-* A `Field` is a column's header with its `cells`, and the line of each row. `cells.plain_times()` is a fast
-  parser, which returns None unless all cells are simple numbers, or all are ISO dates.
-* A `Guess` is an interpretation that the report lists, as (subject, interpretation).
+Afterwards each time is plain: a number with at most a decimal point, or an ISO 8601 date. This happens before
+the units of the times are inferred.
 """
 
 from __future__ import annotations
@@ -58,8 +50,6 @@ _MANGLED: Final = re.compile(r"#{3,}|[0-5][0-9]:[0-5][0-9][.,][0-9]")
 
 @dataclass
 class Rewriter:
-    """Rewrites the cells of some columns, keyed by role, and lists its guesses."""
-
     fields: dict[str, Field]
     guesses: list[Guess] = field(default_factory=list)
 
@@ -75,7 +65,6 @@ class Rewriter:
         roles = [role for role in (*TIME_ROLES, "duration") if role in self.fields]
         for role in roles:
             self._clear_nulls(role)
-        # The columns that are not plain yet.
         unusual = [
             role
             for role in roles
@@ -110,8 +99,7 @@ class Rewriter:
     def _clear_nulls(self, role: str) -> None:
         """Empty the cells that spell null, which would keep the others from being parsed as plain times.
 
-        This is done only for a column with thousands of distinct cells (`is_varied`). `filled` is a mask of
-        the rows that are neither empty nor null.
+        This is done only for a column with thousands of distinct cells.
         """
         column = self.fields[role]
         if column.is_varied and column.cells.plain_times() is None and (rows := ~column.filled).any():
@@ -141,7 +129,6 @@ class Rewriter:
             name: {text for text in texts if form.fullmatch(text.strip())} for name, form in _NUMBER.items()
         }
         numbers = [text for text in texts if text in valid["point"] or text in valid["comma"]]
-        # The separators that the user allows, and under which all of `numbers` are well-formed.
         fitting = [name for name in _NUMBER if decimal in (None, name) and len(valid[name]) == len(numbers)]
         if not fitting:
             text = next(text for text in numbers if text not in valid[decimal or "point"])
@@ -172,7 +159,6 @@ class Rewriter:
             self._replace(roles, rewritten)
 
     def _rewrite_dates(self, roles: Collection[str]) -> None:
-        """Rewrite as ISO 8601 the cells that have a time of day, and so a colon."""
         rows = zip(*(self.fields[role].cells.map(_get_text) for role in roles), strict=True)
         try:
             rewritten, guesses = rewrite_dates([text for row in rows for text in row if ":" in text])
@@ -182,7 +168,6 @@ class Rewriter:
         self._replace(roles, rewritten)
 
     def _collect_texts(self, roles: Collection[str]) -> list[str]:
-        """Return the distinct texts of these roles that are not empty."""
         cells: Iterator[Any] = (cell for role in roles for cell in self.fields[role].cells.distinct)
         return [text for text in dict.fromkeys(map(_get_text, cells)) if not is_empty(text)]
 
@@ -194,7 +179,6 @@ class Rewriter:
             self.fields[role] = self.fields[role].with_cells(cells)
 
     def _build_error(self, roles: Collection[str], text: str, problem: str, fix: str) -> HistoryError:
-        """Return an error about the first cell that has this text."""
         row, role = min(
             (row, role)
             for role in roles
@@ -206,5 +190,4 @@ class Rewriter:
 
 
 def _get_text(cell: Any) -> str:
-    """Return the text of a string or a time of day; "" for other cells, such as parsed numbers."""
     return str(cell) if isinstance(cell, str | time) else ""

@@ -9,11 +9,6 @@ A unit comes from the header or an option. Otherwise a Unix time reveals it by i
 ('ms', [1700000000123000000, 1700000000456000000])
 
 Other numbers get a default unit. That is harmless as long as times are only compared with each other.
-
-A `Field` is a column with its header and its line numbers. Fields are keyed by *role*, which is what the
-column means: `invoked` and `returned` are the start and the end of an operation, and `time` is the one time
-of a row. `UNITS` has the nanoseconds in each unit. `cells.plain_times()` parses a whole column at once; it
-returns None unless the cells are all simple numbers or all ISO dates.
 """
 
 from __future__ import annotations
@@ -57,14 +52,10 @@ _FLOAT_TOLERANCE: Final = Decimal("1e-15")
 
 
 class _Digits(NamedTuple):
-    """How the times of a column are written."""
-
     sizes: Collection[int]
     """The numbers of digits before the point. Dates count as 0."""
     decimals: int
-    """The largest number of digits after the point."""
     has_fractions: bool
-    """Whether some number is written with a fraction."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +74,6 @@ class Units:
     """The largest number of digits after the point."""
 
     def get(self, role: str) -> str | None:
-        """Return the unit of a role's numbers."""
         return self.named.get(role) or self.by_size.get(role) or self.defaulted.get(role)
 
     def resolution(self, role: str) -> int:
@@ -97,7 +87,6 @@ class Units:
         return max(UNITS[unit or "s"] // int(10**digits), 1)
 
     def iter_guesses(self, headers: Mapping[str, str]) -> Iterator[Guess]:
-        """Yield the inferred units as guesses for the report. `headers` has the header of each role."""
         inferred = {role: f"{unit} since 1970" for role, unit in self.by_size.items()} | dict(self.defaulted)
         for unit in dict.fromkeys(inferred.values()):
             if names := [headers[role] for role in inferred if role in headers and inferred[role] == unit]:
@@ -105,7 +94,6 @@ class Units:
 
 
 def infer_units(fields: Mapping[str, Field], named: Mapping[str, str]) -> Units:
-    """Infer the units of the time columns, given the `named` ones. Raises HistoryError if one mixes units."""
     digits = {role: _count_digits(fields[role]) for role in TIME_ROLES if role in fields}
     sizes = {role: set(form.sizes) for role, form in digits.items()}
     by_size: dict[str, str] = {}
@@ -135,7 +123,6 @@ def infer_units(fields: Mapping[str, Field], named: Mapping[str, str]) -> Units:
 
 
 def _describe_forms(digit_counts: Collection[int]) -> str:
-    """Name the forms of time that have these numbers of digits, as in "dates and seconds"."""
     units = [UNIT_NAMES[unit] for digits, unit in UNIT_BY_DIGITS.items() if digits in digit_counts]
     dates = ["dates"] if _DATE in digit_counts else []
     return " and ".join(dates + (units or ["numbers"]))
@@ -150,10 +137,7 @@ def _count_digits(field: Field) -> _Digits:
 
 
 def parse_times(field: Field, unit: str | None) -> Times:
-    """Return a column's times in nanoseconds. Numbers are in `unit`.
-
-    An empty cell becomes NEVER, a sentinel that is later than every time.
-    """
+    """Return a column's times in nanoseconds. Numbers are in `unit`."""
     if (times := _parse_plain(field, unit)) is not None:
         return times
 
@@ -185,7 +169,6 @@ def _parse_plain(field: Field, unit: str | None) -> Times | None:
 
 
 def check_times(fields: Mapping[str, Field], units: Units) -> None:
-    """Raise HistoryError for mixed time zones, or for times that were or would be rounded."""
     fields = {role: fields[role] for role in TIME_ROLES if role in fields}
     zones = {role: _mark_zones(field) for role, field in fields.items()}
     # A date without a zone cannot be compared with one that has a zone, nor with a Unix time, which is in

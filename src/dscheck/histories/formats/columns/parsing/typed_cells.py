@@ -4,14 +4,8 @@
     put  x    1
     get  x    1
 
-Each key and value becomes an integer *code*, which `Cells.values` decodes; NIL is the code of nil. Here the
-column `value` is *shared* by arguments and results. So `Cells.argument` is [1, NIL], and the result of the
-`get` is in `Cells.value`. The modules of `rows/` make operations of these arrays.
-
-A *role* is what a column means, such as "key", "argument", "result" or "value" (the shared column). The
-*schema* has the table with its roles, the status of each row, and the kind of the rows: whole operations,
-calls and returns, or single steps of transactions (*micro-operations*). A table `is_from_mapping` if a user's
-Python function made it from a log. Its cells are then Python values, and any row may omit any field.
+Here the column `value` is shared by arguments and results. So `Cells.argument` is [1, NIL], and the result of
+the `get` is in `Cells.value`.
 """
 
 from __future__ import annotations
@@ -65,13 +59,12 @@ class Cells:
     has_value: Mask
     """Likewise for `value`."""
     evidence: Column
-    """What each row says about its outcome: its status, and hints in other cells, such as "timed out"."""
+    """The `Evidence` of each row."""
     steps: npt.NDArray[np.object_] | None
     """The list of each row's micro-operations."""
     stamps: Mapping[str, Times]
     """The database's own timestamps of transactions, by role."""
     final: Mask | None
-    """The rows that are marked as final reads."""
     echoed: Mask | None
     """The rows whose result only repeated the argument, as in `write(5) -> 5`, and so was cleared.
 
@@ -80,14 +73,13 @@ class Cells:
 
 
 def parse_cells(schema: Schema) -> Cells:
-    """Parse the column of each role. Raises HistoryError, with the line, for an invalid cell."""
     table, values = schema.table, Values()
     argument, result, shared = (table.codes(role, values) for role in ("argument", "result", "value"))
     has_argument, has_result = _mark_own(table, "argument"), _mark_own(table, "result")
     found_nothing = schema.statuses.map(lambda status: status is Status.NOT_FOUND, np.bool_)
     # `is_argument` marks the rows whose shared cell is the argument. These are the calls of functions such as
-    # `put`, and all steps of transactions, which have a single value even if they are reads. But the shared
-    # cell of a delete that found nothing is an error message.
+    # `put`, and all micro-operations, which have a single value even if they are reads. But the shared cell
+    # of a delete that found nothing is an error message.
     is_message = found_nothing & table.calls.mark(lambda function: function.deletes_key)
     is_argument = (table.calls.mark_value_arguments() | (schema.kind is RowKind.STEP)) & ~is_message
     owner = next(filter(table.has, ("process", "call", "transaction")), None)
@@ -112,7 +104,6 @@ def parse_cells(schema: Schema) -> Cells:
 
 
 def _parse_marks(table: Table, role: str) -> Mask | None:
-    """Parse the column of a role whose cells are flags. Return None if the table has none."""
     field = table.fields.get(role)
     return field.with_cells(field.words).parse(_parse_boolean, np.bool_) if field else None
 
@@ -149,7 +140,7 @@ def _parse_steps(values: Values, is_from_mapping: bool, cell: Any) -> list[Step]
 
 def _unpack_map(step: Mapping[str, Any]) -> tuple[Any, ...]:
     """Return (kind, key, value) of a map such as `{"op": "r", "key": "x", "value": 1}`, or else ()."""
-    # The names of the fields are recognised like the headers of a table. `roles` has the index of each role.
+    # The names of the fields are recognised like the headers of a table.
     roles, items = _assign_roles(tuple(map(str, step))), list(step.values())
     value_index = next((roles[role] for role in ("value", "result", "argument") if role in roles), None)
     if not {"function", "key"} <= roles.keys():

@@ -1,4 +1,4 @@
-"""Encode a table's values, keys and ids as integer codes, according to how the table spells them.
+"""Encode a table's values, keys and ids as value codes, according to how the table spells them.
 
     op   key  value
     put  x    1
@@ -9,15 +9,7 @@ Taken literally, both reads return values that were never written. But pandas wr
 nil as `<nil>`. Since no row writes those spellings, `infer_syntax` concludes that they mean 1 and nil. The
 resulting `Syntax` then parses and encodes each column.
 
-A *code* is the integer that stands for a value in a history, and `Values` assigns the codes. A small integer
-is its own code.
-
-A `Field` is a column, and its *role* is its meaning, such as "key" or "result". A table has either the
-columns "argument" and "result", or one column "value" for both. `functions` has each row's function, and so
-decides which of the two a "value" is: the argument of `put`, but the result of `get`.
-
-A column stores each distinct cell once, in `cells.distinct`. `cells.codes` has each row's index into that
-list; these indices are not the codes of values. `MISSING` is the cell of a field that a row omits.
+`cells.codes` are indices into a column's distinct cells, and not value codes.
 """
 
 from __future__ import annotations
@@ -66,11 +58,9 @@ class Syntax:
     results: Mapping[str, Any] = field(default_factory=dict)
     """The meaning, as results, of words such as `<nil>`. A word that some row writes is not included."""
     is_from_mapping: bool = False
-    """Whether a user's mapping function made the cells. They are then Python values, and need no parsing."""
 
     def make_parser(self, role: str) -> Callable[[Any], Any]:
         """Return the function that reads a cell of this role; it raises ValueError for an invalid one."""
-        # An id is read like a key, but must not be empty.
         if role in ID_ROLES:
             return partial(_parse_required, role, self.make_parser("key"))
         if self.is_from_mapping:
@@ -88,7 +78,7 @@ class Syntax:
         )
 
     def encode(self, column: Field, role: str, values: Values) -> Codes:
-        """Return the code of each row's cell. Raises HistoryError for an invalid one."""
+        """Return the value code of each row's cell. Raises HistoryError for an invalid one."""
         # Each distinct cell is encoded once. For speed, integers and plain strings are encoded in bulk, and
         # only the other cells are parsed. For the cells 7, "a" and "<nil>":
         #
@@ -118,13 +108,9 @@ class Syntax:
 
 
 def infer_syntax(fields: Mapping[str, Field], functions: Functions, *, is_canonical: bool) -> Syntax:
-    """Infer the spellings from the columns of values.
+    """Infer the spellings from the columns of values. Raises HistoryError for mixed spellings of Booleans.
 
-    Raises HistoryError if the table spells Booleans in several ways, such as both `true` and `True`.
-
-    Args:
-        fields: the columns, by role.
-        is_canonical: whether dscheck wrote the table, so that 1.0 is never the integer 1.
+    `is_canonical` says that dscheck wrote the table, so that 1.0 is never the integer 1.
     """
     columns = [fields[role] for role in VALUE_ROLES if role in fields]
     texts = {str(cell) for column in columns for cell in column.non_integers if type(cell) in (str, float)}
@@ -172,7 +158,6 @@ def _find_whole_floats(
 
 
 def _collect_arguments(fields: Mapping[str, Field], functions: Functions) -> set[str]:
-    """Return the cells that are arguments, as text."""
     if "argument" in fields:
         return set(map(str, fields["argument"].cells.distinct))
     if "value" in fields:
@@ -216,7 +201,6 @@ def check_mixed_types(column: Field, role: str) -> None:
 
 
 def _get_text(cell: Any) -> str:
-    """Return the text of a string or float cell, and "" for any other."""
     return str(cell) if isinstance(cell, str | float) else ""
 
 

@@ -1,6 +1,11 @@
-"""The file formats that hold a table, one module for each.
+"""The file formats that hold a table. Each loads the cells, and passes them to `columns/reading.py`.
 
-Each has a `NAME` and a `SUMMARY` for the option `--format`, and two functions that `histories/reading.py`
-calls. `recognises(head, path)` scores a file from 0 to 100, given its first bytes, and the format with the
-highest score is chosen. `read(path)` loads the cells, and passes them to `columns/reading.py`.
+    comma_separated   CSV and TSV; the only one that is also written
+    json_rows         JSON logs of services
+    spans             OpenTelemetry spans
+    workbook          xlsx
+    parquet, sqlite, duckdb
+
+`histories.reading.FORMATS` describes their interface. The option `columns` is a dict, or its text form
+"role=column,...".
 """

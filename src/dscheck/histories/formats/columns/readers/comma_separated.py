@@ -6,9 +6,6 @@
 
 The separator may be a comma, a semicolon, a tab or a bar. Whitespace is significant, except for spaces after
 separators if the header has one after each of its separators.
-
-This module only loads the cells. `columns/reading.py` makes a history of them, given the role of each column,
-such as the process. Roles are recognised by the headers, or named with the option `columns`.
 """
 
 from __future__ import annotations
@@ -49,19 +46,11 @@ _ROLES: Final = (
     "final",
     "echoed",
 )
-"""The columns that `write` may use.
-
-`invoked` and `returned` are the start and the end. `micro` has the reads and writes of a transaction, and the
-stamps are the database's own timestamps for it. `final` marks a read that was taken after all faults had
-healed, and `echoed` a result that was cleared because it only repeated the argument.
-"""
+"""The columns that `write` may use."""
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file from 0 to 100: high if its headers are those of a history, and else by its suffix.
-
-    `head` is the start of the file. The format with the highest score reads it.
-    """
+    """Score the file high if its headers are those of a history, and else by its suffix."""
     header = None if is_binary(head) else find_header(head.decode(errors="ignore").split("\n"), {})
     if header is None:
         return 0
@@ -71,7 +60,6 @@ def recognises(head: bytes, path: Path) -> int:
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
-    """Read the file. `columns` is "role=column,...". Raises HistoryError if it is malformed."""
     return read_rows([load_rows(path, columns=columns)], NAME, columns)
 
 
@@ -123,16 +111,14 @@ def _format_rows(history: History) -> Iterator[list[str]]:
 
 
 def _choose_times(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
-    """Return the starts and the ends to write: the times, or else the positions.
+    """Return the starts and the ends to write: the times, or else the event positions.
 
-    The *positions*, `history.invoked` and `history.returned`, number all events in their true order. A reader
-    computes them from the times with `positions`. But equal timestamps may hide an order that the history
-    knows, so times are written only if reading them back gives the same order.
+    Equal timestamps may hide an order that the history knows, so times are written only if reading them back
+    gives the same order.
     """
     starts, ends = history.invoke_time, history.return_time
     if starts is None or ends is None:
         return history.invoked, history.returned
-    # An operation of unknown outcome (INFO) may take effect at any later time, so it has no end (NEVER).
     ends = np.where(history.outcome == INFO, NEVER, ends)
     pairs = (positions(starts, ends), (history.invoked, history.returned))
     by_time, by_position = [np.argsort(np.concatenate(pair), kind="stable") for pair in pairs]

@@ -3,19 +3,12 @@
     {"client": "ann", "op": "put", "key": "x", "value": 1, "start_ms": 100, "end_ms": 120}
     {"client": "bob", "op": "get", "key": "x", "value": 1, "start_ms": 130, "end_ms": 135}
 
-Each field is a column, and gets its role, such as the process, by its name as in CSV. dscheck's native
-format, Jepsen's and TimeKiller's are JSON objects too, so most of this module decides which format a file
-has.
-
-Every format gives a file a *score* from 0 to 100, and the one with the highest score reads it. This reader
-must leave these rows to the others:
+Each field is a column. dscheck's native format, Jepsen's and TimeKiller's are JSON objects too, so most of
+this module decides which format a file has. It must leave these rows to the others:
 
     native       {"process": "ann", "f": "write", "argument": 1, "call": 1, "return": 2}
     Jepsen       {"process": 0, "type": "invoke", "f": "write", "value": 1}
     TimeKiller   an object with `sts`, `cts` and `ops`: a transaction's timestamps and operations
-
-`assign_roles` and `is_history` guess from the names of the fields; their argument `{}` means that the user
-has assigned no roles. `is_history` is true if the roles suffice, as a function and a process do.
 """
 
 from __future__ import annotations
@@ -61,7 +54,6 @@ _FALLBACK_SCORE: Final = 6
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Return the score of a file, by the fields of the rows in `head`, which is its first bytes."""
     rows = list(islice(parse_first_objects(head), _ROWS_TO_DETECT))
     if not rows:  # the first row is longer than `head`
         rows = [dict.fromkeys(scan_first_fields(path))]
@@ -70,7 +62,6 @@ def recognises(head: bytes, path: Path) -> int:
     if any(map(_is_other_format, rows)):
         return _FALLBACK_SCORE
     try:
-        # The names of the columns, where each field of a nested object is a column of its own.
         headers = [name for name, _ in flatten_columns(*transpose(rows))]
     except RecursionError:  # `read` reports this error
         return _FALLBACK_SCORE
@@ -82,10 +73,9 @@ def recognises(head: bytes, path: Path) -> int:
 def _has_misleading_fields(rows: Sequence[Object]) -> bool:
     """Return whether rows have a field of the native or Jepsen format, but are evidently in neither.
 
-    They may be in one if any `type` is an event, such as "invoke". Otherwise the evidence is a *foreign*
-    field, which those formats do not have, or a `type` without a `process`. For example, `{"type": "put",
-    "user": 1}` and `{"key": "x", "user": 1}` are misleading, but `{"user": 1}` is not, since no other format
-    claims it.
+    They may be in one if any `type` is an event, such as "invoke". Otherwise the evidence is a field that
+    those formats do not have, or a `type` without a `process`. For example, `{"type": "put", "user": 1}` and
+    `{"key": "x", "user": 1}` are misleading, but `{"user": 1}` is not, since no other format claims it.
     """
     if any(str(row.get("type")).lstrip(":") in _EVENTS for row in rows):
         return False
@@ -128,10 +118,7 @@ def _is_other_format(row: Object) -> bool:
 def read(
     path: Path, *, columns: str | Mapping[str, str] | None = None, truncated: bool | None = None
 ) -> History:
-    """Read the file. `columns` is "role=column,...". If `truncated`, an incomplete last row is ignored.
-
-    Raises HistoryError if the file is malformed.
-    """
+    """If `truncated`, an incomplete last row is ignored."""
     return read_rows([load_rows(path, columns=columns, truncated=truncated)], NAME, columns)
 
 

@@ -16,18 +16,13 @@ SUMMARY: Final = "a Parquet table, with columns as for csv; needs pyarrow"
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file from 0 to 100, by the magic number in its first bytes."""
     return 95 if head.startswith(PARQUET_MAGIC) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
-    """Read the file. `columns` is "role=column,...". `line` is the row number, from 1.
-
-    Raises HistoryError if the table is invalid or pyarrow is not installed.
-    """
+    """Read the file. `History.line` counts its rows from 1."""
     return read_rows([load_rows(path)], NAME, columns)
 
 
 def load_rows(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Rows:
-    """Return the cells of the file."""
     return load_parquet(path)

@@ -13,11 +13,6 @@ The function defaults to the span's name.
   `client.id`, each operation has its own process.
 
 `History.line` is the number of the span in the file, from 1.
-
-A *role* is the meaning of a column, such as `key`, `result` or `invoked`. `assign_roles` finds the roles from
-the columns' names and from a `mapping` of roles to names. `read_table` then builds the history, as for a CSV
-file. An `Omission` is a part of the input that was not checked; the report lists it, and one that may hide a
-violation prevents the verdict "holds".
 """
 
 from __future__ import annotations
@@ -46,7 +41,7 @@ SUMMARY: Final = "OpenTelemetry spans in JSON (OTLP): an operation is a span wit
 _SpanId = tuple[Any, Any]
 """(trace id, span id)."""
 _OPERATION_ROLES: Final = {"key", "argument", "result", "value", "micro", "transaction"}
-"""A span with an attribute of one of these roles is an operation. `micro` is the steps of a transaction."""
+"""A span with an attribute of one of these roles is an operation."""
 _LINKS: Final = ("trace", "span", "parent", "sampled")
 """The columns for the ids of a span's trace, of the span and of its parent, and for `_is_sampled`."""
 _THRESHOLD: Final = re.compile(r"\b(th:0{0,13}[1-9a-f]|p:[1-9])")
@@ -60,11 +55,9 @@ _SAMPLE_RATES: Final = ("SampleRate", "sampleRate", "sampler.param", "sampling.p
 _UNSAMPLED_RATES: Final = ("1", "1.0", "True", "true")
 """The rates which mean that every span was kept."""
 _SPAN_COLUMNS: Final = ("name", "start_ns", "end_ns", "status", *_LINKS)
-"""The columns that a row gets from the span itself, rather than from its attributes."""
 _CONSOLE_FIELDS: Final = {"context", "start_time", "attributes"}
 """The fields that identify a span printed by a console exporter."""
 _FAILURES: Final = ("2", "ERROR", "STATUS_CODE_ERROR")
-"""The spellings of the status code for an error."""
 _IGNORED_PREFIXES: Final = (
     "thread.",
     "service.",
@@ -86,7 +79,6 @@ _FIX: Final = (
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score how well the file's top-level field names fit this format. The best format reads the file."""
     fields = set()
     for name in scan_first_fields(path):
         fields.add(name)
@@ -96,7 +88,6 @@ def recognises(head: bytes, path: Path) -> int:
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> History:
-    """Read the file. `columns` is "role=attribute,...". Raises HistoryError if it is malformed."""
     mapping = parse_mapping(columns)
     batches = read_objects(path).objects
     try:  # exporters may resend spans
@@ -108,7 +99,6 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
     names = list(dict.fromkeys(name for span in spans.values() for name in span))
     roles = assign_roles(names, mapping).columns
     operation_fields = {names[index] for role, index in roles.items() if role in _OPERATION_ROLES}
-    # An attribute that the user has named, for any role, also makes a span an operation.
     operation_fields.update(mapping.values())
     operations = {span_id: span for span_id, span in spans.items() if operation_fields & span.keys()}
     if not operations:
@@ -139,7 +129,6 @@ def read(path: Path, *, columns: str | Mapping[str, str] | None = None) -> Histo
 def _build_table(
     path: Path, spans: list[Object], names: list[str], lines: list[int], named: Mapping[str, str]
 ) -> Table:
-    """Make a table of the spans that are operations. `named` is the user's option `columns`."""
     headers = [name for name in names if any(name in span for span in spans)]
     # The user may name other columns for these three roles. An empty name, which declares that no column has
     # a role, is ignored for them.
@@ -192,7 +181,6 @@ def _iter_ancestors(span_id: _SpanId, spans: Mapping[_SpanId, Object]) -> Iterat
 
 
 def _iter_span_rows(batch: Object) -> Iterator[Object]:
-    """Yield one row per span, with its own fields, its attributes and those of its resource."""
     # a console exporter prints one span; OTLP has a batch of them, grouped by resource and scope
     if batch.keys() >= _CONSOLE_FIELDS:
         context, code = batch["context"], (batch.get("status") or {}).get("status_code")
@@ -233,13 +221,12 @@ def _is_sampled(trace_state: Any, attributes: Object) -> bool:
 
 
 def _build_row(attributes: Object, name: Any, start: Any, end: Any, code: Any, *links: Any) -> Object:
-    """Build a row, dropping thread and resource attributes other than the host."""
     own = {
         key: value
         for key, value in attributes.items()
         if not key.startswith(_IGNORED_PREFIXES) or key in _HOSTS
     }
-    # "info" means indeterminate: a call that ended with an error may still have taken effect.
+    # A call that ended with an error may still have taken effect.
     outcome = "info" if str(code) in _FAILURES else None
     return {**own, **dict(zip(_SPAN_COLUMNS, (name, start, end, outcome, *links), strict=True))}
 

@@ -16,13 +16,9 @@ SUMMARY: Final = "a table in an SQLite file, with columns as for csv"
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file from 0 to 100, by the magic number in its first bytes."""
     return 95 if is_sqlite(head) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
-    """Read a table. `columns` is "role=column,...", and `table` is its name. `line` counts rows from 1.
-
-    Raises HistoryError if the table is invalid.
-    """
+    """Read the table with the name `table`. `History.line` counts its rows from 1."""
     return read_rows([load_sqlite(path, parse_mapping(columns), table)], NAME, columns)

@@ -18,20 +18,15 @@ SUMMARY: Final = "a sheet of an Excel workbook, with columns as for csv"
 
 
 def recognises(head: bytes, path: Path) -> int:
-    """Score the file from 0 to 100. A workbook is a ZIP archive with certain members."""
     return 95 if head.startswith(ZIP_MAGIC) and is_workbook(path) else 0
 
 
 def read(path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None) -> History:
-    """Read the sheet `table`, or else the only one with a history. `line` is the sheet's row number.
-
-    Raises HistoryError if the table is invalid or the choice is ambiguous.
-    """
+    """Read the sheet `table`, or else the only one with a history. `History.line` is its row number."""
     return read_rows([load_rows(path, columns=columns, table=table)], NAME, columns)
 
 
 def load_rows(
     path: Path, *, columns: str | Mapping[str, str] | None = None, table: str | None = None
 ) -> Rows:
-    """Return the cells of the sheet."""
     return load_sheet(path, parse_mapping(columns), table)

@@ -8,14 +8,7 @@
 Each return is paired with the pending call of its process, or with the call that has its id if the table has
 ids. So the first and the last row make one operation. Bob's call never returns, and is indeterminate.
 
-The code refers to columns by their *roles*, and `table.has(role)` says whether a role has a column:
-
-    process   the client
-    event     whether the row is a call or a return; `type` above
-    call      an id that a call shares with its return; elsewhere, "call" means the invocation itself
-    time      the time of the event
-
-Without an event column, the first row of each id is the call. `Rows` is an array of row numbers.
+Without an event column, the first row of each id is the call.
 """
 
 from __future__ import annotations
@@ -42,11 +35,6 @@ def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> 
     """Make an operation of each call and its return.
 
     The events happened in the order of the rows, or in that of their times if the calls have ids.
-
-    Args:
-        schema: the table with its roles, and which rows the event column marks as calls.
-        cells: the parsed cells of each row.
-        resolver: decides whether an operation succeeded, failed or is indeterminate.
     """
     table = schema.table
     times, order = table.times("time"), np.arange(len(cells.lines))
@@ -61,14 +49,13 @@ def read_event_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> 
         problem = "the operation returns before it is invoked"
         check_rows(times[returns] < times[calls], cells.lines[returns].tolist(), problem)
     functions = Functions(cells.functions.names.take(calls), cells.functions.declared)
-    # The evidence is what the row of the return says about the outcome. A pending call has none.
+    # A pending call has no evidence about its outcome.
     evidence = combine(
         lambda of_return, has_returned: of_return if has_returned else Evidence(None),
         cells.evidence.take(returns),
         returned,
     )
     resolved = resolve_calls(cells, functions, returns, evidence, returned, resolver)
-    # For each row, the row of its call.
     owners = np.arange(len(order))
     owners[returns] = calls
     if times is None:  # the row numbers give the real-time order
@@ -106,7 +93,6 @@ def _pair_events(table: Table, is_call: Mask, order: Rows) -> tuple[Rows, Rows]:
             raise HistoryError(f"{caller} returns without an invocation", line=line)
         fix = None if table.has("call") else OVERLAP_FIX
         raise HistoryError(f"{caller} already has a pending operation", line=line, fix=fix)
-    # a call's return is the next event of its group, if there is one
     partner = np.zeros(len(rows), np.intp)
     next_rows, next_is_return = np.roll(rows, -1), np.roll(follows_call, -1)
     partner[rows] = np.where(next_is_return, next_rows, rows)

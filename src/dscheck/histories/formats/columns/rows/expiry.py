@@ -9,11 +9,9 @@ any other data type, `allow_expiry` makes such a read indeterminate. That may hi
 is "holds" only if the history also passes with the read as it was recorded.
 
 The opposite case is a value that is still read after its time to live. That is not checked, so it makes the
-verdict undecided. Both cases are reported as an `Omission`, a part of the input that was not checked.
+verdict undecided.
 
-A *lifetime* is a parsed time to live. Times are in nanoseconds. NEVER is the greatest integer, and stands for
-no expiry, or for no end of an operation. `table.has("ttl")` says whether some column was recognised as the
-time to live. `history.micro` has the steps of transactions, and is None if the history has none.
+A lifetime is a parsed time to live, in nanoseconds, or NEVER for no expiry.
 """
 
 from __future__ import annotations
@@ -84,7 +82,6 @@ def _count_late_reads(history: History, lifetimes: npt.NDArray[np.int64]) -> int
         *(name for name, function in meanings(history.functions).items() if function.is_lookup)
     )
     value = np.where(is_read, history.result, history.argument)
-    # `pairs` gives the same number to the operations that read or write the same value under the same key
     pairs, _ = group_rows(*(np.unique(codes, return_inverse=True)[1] for codes in (history.key, value)))
     writes = ~is_read & (history.outcome != FAIL) & (value != NIL)
     expires = (lifetimes != NEVER) & (ends != NEVER)
@@ -138,10 +135,9 @@ def _mark_affected(history: History, lifetimes: npt.NDArray[np.int64]) -> npt.ND
 
 
 def _mark_transactions(history: History) -> npt.NDArray[np.bool_]:
-    """Return the committed transactions that found nothing under some key."""
     marked = np.zeros(len(history), np.bool_)
     if (micro := history.micro) is not None:
-        rows = micro.owners()  # the transaction of each step
+        rows = micro.owners()
         marked[rows[(micro.kind == READ) & (micro.value == NIL)]] = True
     marked &= history.outcome == OK
     return marked

@@ -5,22 +5,7 @@
     put  x    2      timeout  130       190
     get  y           404      200       205
 
-`read_operation_rows` gives each row an outcome and a result. The first write is ok. The second is
-indeterminate, so its end is dropped. The read is ok, and returns nil. `build_history` then sorts the
-`Operations` by their starts. The readers of events and of transactions share that function, and the former
-also `resolve_calls`.
-
-Keys and values are integer codes, of which NIL stands for nil. NEVER stands for a missing time.
-
-The outcome OK means that an operation took effect, and INFO that it is indeterminate. The inputs are:
-
-* `Schema`: how to read the table. `table.has(role)` says whether a column has that meaning; the role "call"
-  is the id of a request. `intervals` has each row's start and end, or is None without times.
-* `Cells`: the parsed columns. A table may have one column for both arguments and results. So the result of a
-  function such as `get`, whose only value is its result (`value_is_result`), is in `cells.value`. That of any
-  other function is in `cells.result`. `evidence` is what a row says about its outcome, such as its status.
-* `OutcomeResolver`: turns that evidence into an outcome, or None if the row has no status. Its *reading* says
-  how to treat ambiguous statuses. The cautious one makes them indeterminate.
+The first write is ok. The second is indeterminate, so its end is dropped. The read is ok, and returns nil.
 """
 
 from __future__ import annotations
@@ -63,12 +48,11 @@ class Operations:
     """The operations of a table, in any order."""
 
     rows: Rows
-    """The row of each call, or of each transaction's first step."""
+    """The row of each call, or of each transaction's first micro-operation."""
     owners: Rows
     """For each row of the table, the first row of its operation, which is an element of `rows`."""
     resolved: Resolved
     times: tuple[Times, Times] | None
-    """The starts and the ends."""
     order: tuple[Times, Times] | None = None
     """The real-time order of the calls and returns, if it is known without times."""
     steps: Sequence[Sequence[Step]] | npt.NDArray[np.object_] | None = None
@@ -115,7 +99,6 @@ def _merge_retries(
     if cells.process is not None and count_groups(*identity, *call) > count_groups(*identity):
         identity.append(np.unique(cells.process, return_inverse=True)[1])
     ids, _ = group_rows(*identity, *call)
-    # For each row: the first attempt of its operation, and the attempt that decides the outcome.
     first, decisive = group_attempts(ids, resolved.outcome, starts, ends)
     rows = rows[first == rows]
     deciding_rows = decisive[rows]
@@ -144,8 +127,8 @@ def resolve_calls(
     value_is_result = functions.mark(lambda function: function.value_is_result)
     result = np.where(value_is_result, cells.value[returns], cells.result[returns])
     has_result = np.where(value_is_result, cells.has_value[returns], cells.has_result[returns])
-    # A transaction has its results in its steps, and a call that has not returned can have none. Neither must
-    # count as lacking its result.
+    # A transaction has its results in its micro-operations, and a call that has not returned can have none.
+    # Neither must count as lacking its result.
     has_result |= functions.mark(lambda function: function.argument is ArgumentKind.STEPS) | ~returned
     # Rows that agree in these four columns have the same outcome, so each such case is resolved once.
     cases = zip_columns(functions.names, evidence, has_result, returned)
@@ -189,26 +172,21 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
         first, last = starts[backwards[0]], ends[backwards[0]]
         problem = f"the operation returns at {last:,} ns, before it is invoked at {first:,} ns"
         raise HistoryError(problem, line=int(cells.lines[operations.rows[backwards[0]]]))
-    # Calls of one process with equal starts must be ordered so that they do not overlap, which `sort_calls`
-    # does. It is not needed if calls and returns are separate rows, called *events*.
+    # Calls of one process with equal starts must be ordered so that they do not overlap.
     if cells.process is None or schema.kind is RowKind.EVENT:  # events show which calls overlap
         order = np.argsort(starts, kind="stable")
     else:
         order = sort_calls(cells.process[operations.rows], starts, ends, may_overlap=schema.may_overlap)
-    # Replace the times by their ranks among all invocations and completions.
     invoked, returned = positions(starts[order], ends[order])
     rows = operations.rows[order]
     is_transaction = schema.table.has("transaction")
     stamps = {role: times[rows] for role, times in cells.stamps.items()}
 
     def mark(marked: Mask | None) -> Mask | None:
-        """Turn a mask of rows into one of operations; None if it is empty."""
         mask = None if marked is None else np.isin(rows, operations.owners[marked])
         return mask if mask is not None and mask.any() else None
 
-    # Without a column of processes, each operation is a process of its own. A transaction has its keys and
-    # values in its steps, the *micro-operations*. The stamps are the database's own timestamps. `final` marks
-    # the final reads, and `echoed` the results that were cleared because they repeat the argument.
+    # Without a column of processes, each operation is a process of its own.
     history = History(
         process=rows.copy() if cells.process is None else cells.process[rows],
         function=names.codes[order].astype(np.uint16),
@@ -236,7 +214,6 @@ def build_history(schema: Schema, cells: Cells, operations: Operations) -> tuple
 
 
 def _build_micro(steps: Sequence[Sequence[Step]]) -> MicroOperations:
-    """Convert each transaction's (kind, key, value) steps to columns, in which `offsets` delimits them."""
     flat = np.array([step for listed in steps for step in listed], np.int64).reshape(-1, 3)
     return MicroOperations(
         offsets=np.cumsum([0, *map(len, steps)], dtype=np.int64),

@@ -8,9 +8,7 @@ In a history, a process makes one call at a time. So `split_processes` gives the
 `ann#2`. But if nearly all calls overlap, the times were more likely misread, and `doubt_constant_overlap`
 keeps the wide intervals from hiding a violation.
 
-`ann` and `ann#2` are called the *sessions* of the original process. A history has one array for each column,
-and its processes are integer codes, which `history.values` converts to and from names. An operation with the
-outcome `INFO` is indeterminate, as after a timeout, and the end `NEVER` marks one that did not return.
+`ann` and `ann#2` are called the sessions of the original process.
 """
 
 from __future__ import annotations
@@ -42,10 +40,7 @@ _MOST: Final = 0.75
 
 
 def _get_intervals(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64]]:
-    """Return the starts and the ends of the operations: their times if known, and else their positions.
-
-    A position is the rank of an invocation or a return among all such events.
-    """
+    """Return the starts and the ends of the operations: their times if known, and else their positions."""
     if history.invoke_time is None or history.return_time is None:
         return history.invoked, history.returned
     return history.invoke_time, history.return_time
@@ -54,8 +49,7 @@ def _get_intervals(history: History) -> tuple[npt.NDArray[np.int64], npt.NDArray
 def has_overlaps(history: History) -> bool:
     """Return whether a process invokes an operation before its previous one has returned.
 
-    An indeterminate operation overlaps nothing, since a client goes on after a timeout. `pair_neighbours`
-    returns two arrays of rows, in which `after[i]` is the next call of the process that made `before[i]`.
+    An indeterminate operation overlaps nothing, since a client goes on after a timeout.
     """
     starts, ends = _get_intervals(history)
     before, after = pair_neighbours(history.process, np.arange(len(history)))
@@ -65,9 +59,8 @@ def has_overlaps(history: History) -> bool:
 def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> History:
     """Add a doubt if most calls overlap the next of their process, as when an end is read as a duration.
 
-    Intervals that are too wide allow too many orders, so a wrong history may pass. A *doubt* makes such a
-    pass undecided. It comes with a second reading of the history, in which each call ends at the latest where
-    the next one of its process begins. If that reading passes too, the doubt is cleared.
+    Intervals that are too wide allow too many orders, so a wrong history may pass. The doubt is cleared if
+    the history also passes with each call ending, at the latest, where the next one of its process begins.
 
     Args:
         process: the processes before `split_processes`. If they are unchanged, no calls overlap.
@@ -92,7 +85,6 @@ def doubt_constant_overlap(process: Codes, history: History, remedy: str) -> His
         f"check which times are ends and which are durations, and their units; if they are right, {remedy}"
     )
     doubt = Omission(f"the ends of {plural(count, 'call')}", count, reason, remedy, may_hide_violation=True)
-    # `apply_differences` copies the clipped ends into the history as it is when it is checked.
     return with_doubts(history, [doubt], partial(apply_differences, history, lambda: sequential))
 
 

@@ -1,4 +1,4 @@
-"""Read a table in which each row is a micro-operation, or *step*, of a transaction.
+"""Read a table in which each row is a micro-operation (a step) of a transaction.
 
     client  txn  op      key  value
     ann     t1   w       x    1
@@ -9,17 +9,7 @@ Rows are grouped by their process and transaction id, and may be interleaved. A 
 aborts a transaction is a *marker*. The marker `commit` makes `t1` ok. This table records commits and `t2` has
 none, so its outcome is unknown. In a table without markers, the statuses of the steps decide.
 
-Terms:
-
-* A *status* is what a row's cells say, such as "not found". Its `Evidence` is that status, with what other
-  cells add, such as an error message that reports a timeout.
-* An *outcome* is the conclusion: OK, FAIL (certainly no effect) or INFO (unknown). Each row has one, or None
-  if it has no status, and each transaction gets one from those of its rows.
-* The `OutcomeResolver` turns evidence into a row's outcome. It counts the ambiguous cases for the report. By
-  default it makes them INFO; the table may be read again with their likely meaning.
-* A `Step` is (kind, key, value), where the kind is an index into `MICRO_KINDS`, such as READ.
-* A column stores each different cell once, in `distinct`. Its `codes` give each row's index there.
-* NEVER, the greatest integer, stands for a time that is missing.
+Each row has an outcome, or None if it has no status, and each transaction gets one from those of its rows.
 """
 
 from __future__ import annotations
@@ -54,8 +44,6 @@ _KEY_VALUE_NAMES: Final = {"read": "get", "delete": "delete"}
 
 
 class _Row(NamedTuple):
-    """A step of a transaction, or a row that begins or ends it."""
-
     line: int
     marker: str | None
     """One of begin, commit and abort; None for a step."""
@@ -68,15 +56,12 @@ class _Row(NamedTuple):
 def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolver) -> Operations:
     """Group the rows into transactions. Each lasts from its earliest invocation to its latest completion.
 
-    `schema` has the table's columns by role, and in `intervals` the start and end of each row, if it has
-    times. `cells` are the parsed functions, keys, values and statuses. A transaction without steps is left
-    out.
+    A transaction without steps is left out.
     """
     table = schema.table
     ids = table.fields["transaction"]
     check_rows(ids.cells.mark_empty(), table.lines, f"{ids.header}: the row has no transaction")
     processes = table.fields.get("process", ids)
-    # `numbers` has the transaction of each row, and `first_rows` the first row of each transaction.
     numbers, first_rows = group_rows(processes.cells.codes, ids.cells.codes)
     grouped: list[list[_Row]] = [[] for _ in first_rows]
     for number, row in zip(numbers.tolist(), _parse_rows(table, cells, resolver), strict=True):
@@ -102,7 +87,6 @@ def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolve
         kept.append(number)
         outcomes.append(outcome)
         steps.append([row.step for row in rows if row.step and row.outcome not in dropped])
-    # Each transaction is a call of the function "txn" without a result: its reads are in its steps.
     resolved = Resolved(
         Column.repeat("txn", len(kept)), np.array(outcomes, np.uint8), np.full(len(kept), NIL)
     )
@@ -117,14 +101,12 @@ def read_transaction_rows(schema: Schema, cells: Cells, resolver: OutcomeResolve
         # A transaction that has no time of completion may still be running, so its outcome is unknown.
         resolved.outcome[(resolved.outcome == OK) & (ends == NEVER)] = INFO
         times = starts, np.where(ends == NEVER, starts, ends)
-    # The second argument links each row of the table to the first row of its transaction.
     return Operations(
         first_rows[kept], first_rows[numbers], resolved, times, steps=steps if any(steps) else None
     )
 
 
 def _parse_rows(table: Table, cells: Cells, resolver: OutcomeResolver) -> list[_Row]:
-    """Return the step or the marker of each row, with its own outcome."""
     names = combine(_rename_missed_delete, cells.functions.names, cells.evidence)
     kinds = table.fields["function"].with_cells(names).parse(_parse_kind, np.int64)
     # Rows that agree in these three columns have the same outcome, so each such case is resolved once.
@@ -162,7 +144,6 @@ def _parse_kind(name: str) -> int:
 
 
 def _resolve_row(case: tuple[str, Evidence, bool], count: int, resolver: OutcomeResolver) -> RowOutcome:
-    """Return the outcome of `count` rows that agree in function, evidence, and having a result."""
     name, evidence, has_result = case
     if TRANSACTION_MARKERS.get(name) in ("begin", "abort"):
         return RowOutcome(None)

@@ -4,12 +4,8 @@
     put  x    1      ok
     put  x    2      failed  timed out
 
-By its `Status`, the second write had no effect. But `note`, an *unused* column (one without a role), shows
-that it timed out, and so may have taken effect. `gather_evidence` puts both into the row's `Evidence`, which
-`resolution` later turns into an outcome.
-
-A *word* is a cell in lower case, and `header_words` are the parts of a header. A status is *declared* if the
-user has given its meaning with the option `outcomes`. A row that says nothing has the status None.
+By its `Status`, the second write had no effect. But the unused column `note` shows that it timed out, and so
+may have taken effect. The row's `Evidence` has both.
 """
 
 from __future__ import annotations
@@ -54,12 +50,7 @@ _MESSAGES: Final = MESSAGE_WORDS | {"errmsg", "reason", "cause"}
 
 
 def gather_evidence(table: Table, statuses: Column, unused: Sequence[Field]) -> Column:
-    """Return the `Evidence` of each row: its status, and what unused columns and results add to that.
-
-    Besides the status, the evidence has the first possible status that any column suggests. For a row that
-    may be unsuccessful, it also says whether some cell reports a timeout, or that nothing was found. Last,
-    `with_possible_refusals` notes the errors that may mean that a condition was false.
-    """
+    """Return the `Evidence` of each row: its status, and what unused columns and results add to that."""
     unused = [column for column in unused if not is_measure(column)]
     possible_statuses = find_possible_statuses(table, statuses, unused)
     # look for the reason of each row that may be unsuccessful, unless the user has declared its status

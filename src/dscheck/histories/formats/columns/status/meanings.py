@@ -7,8 +7,7 @@
 >>> classify_code({"grpc", "code"}, "5").name
 'NOT_FOUND'
 
-The cells are *normalised*: in lower case, and without surrounding spaces. A `Status` is not yet an outcome.
-`resolution` derives that from the status and the function.
+The cells must be normalised: in lower case, and without surrounding spaces.
 """
 
 from __future__ import annotations
@@ -106,26 +105,22 @@ _DECLARED: Final = {
     "absent": Status.NOT_FOUND,
     "refused": Status.REFUSED,
 }
-"""The status for each meaning that the user can give a word with the option `outcomes`."""
 
 
 def lookup_declared(cell: Any) -> Status | None:
-    """Return the meaning that the option `outcomes` gives to a cell, if any."""
     vocabulary = current_vocabulary()
     return _DECLARED.get(vocabulary.lookup_outcome(normalise_cell(cell))) if vocabulary.outcomes else None
 
 
 def lookup_status(word: str) -> Status | None:
-    """Return the meaning of a normalised word, or None for an unknown word."""
     status = _MEANINGS.get(word.replace(" ", "_"))
     return status or (_HTTP_CLASSES[word[0]] if _HTTP.fullmatch(word) else None)
 
 
 def find_error_texts(words: Sequence[str]) -> list[str]:
-    """Return the messages that report an error."""
-    # For speed, the messages are first filtered by their *shape*, the text without digits, since many share
-    # one. Joining them with NULs lets one call remove all digits. If a message contains a NUL itself, the
-    # counts differ, and this filter is skipped.
+    # For speed, the messages are first filtered by their text without digits, which many share. Joining them
+    # with NULs lets one call remove all digits. If a message contains a NUL itself, the counts differ, and
+    # this filter is skipped.
     shapes = "\0".join(words).translate(dict.fromkeys(b"0123456789")).split("\0")
     if len(shapes) == len(words):
         failures = set(filter(ERROR_TEXT.search, set(shapes)))
@@ -149,7 +144,6 @@ def is_timeout_error(word: str) -> bool:
 
 
 def classify_error(word: str) -> Status | None:
-    """Return the meaning of a normalised error message or code, or None if it means "no error"."""
     if word in NO_ERROR_CELLS:
         return None
     if is_not_found_error(word):
@@ -169,7 +163,6 @@ def is_unknown_error(word: str) -> bool:
 
 
 def is_code_header(header_words: Set[str]) -> bool:
-    """Return whether the words of a header suggest codes in which zero is success."""
     return (
         bool(header_words & CODE_WORDS)
         or header_words >= {"return", "code"}
@@ -178,7 +171,6 @@ def is_code_header(header_words: Set[str]) -> bool:
 
 
 def are_codes(words: Set[str]) -> bool:
-    """Return whether all words are integers or have the form of an SQLSTATE."""
     return all(map(_CODE.fullmatch, words))
 
 

@@ -6,10 +6,6 @@
     get  x    1      0
 
 Either 0 or 1 could mean success. But a read that returned a value has certainly succeeded, so here it is 0.
-`make_status_parser` returns the function that gives each word of such a column its `Status`.
-
-A *word* is a cell in lower case, a column's `vocabulary` is the set of its non-empty words, and its
-`header_words` are the parts of its header. A *flag* is a spelling of true or false, including 1 and 0.
 """
 
 from __future__ import annotations

@@ -5,12 +5,8 @@
     put  x    2      1   timed out
     get  x    1      0
 
-`with_outcome_column` takes `rc` as the outcome, by its header and its cells. `parse_statuses` merges it with
-the columns of errors: the second row is UNKNOWN, and the others are OK. A row that says nothing gets None.
-
-A *word* is a cell in lower case, and a column's `vocabulary` is the set of its non-empty words. The user may
-have *named* the column with the option `columns`, or *declared* the meaning of a word with the option
-`outcomes`, which is in `current_vocabulary()`.
+`rc` is taken as the outcome, by its header and its cells, and is merged with the columns of errors: the
+second row is UNKNOWN, and the others are OK.
 """
 
 from __future__ import annotations
@@ -50,7 +46,6 @@ from dscheck.histories.sources.column import Column, Mask
 from dscheck.histories.vocabulary import current_vocabulary
 
 _MAX_UNKNOWN_WORDS: Final = 8
-"""The most words of one column that an error lists."""
 
 
 def with_outcome_column(table: Table) -> Table:
@@ -138,8 +133,6 @@ def mark_unstated(table: Table, statuses: Column, returned: Mask) -> Column:
 
 
 def _parse_outcome_column(table: Table, column: Field) -> dict[str, Status | None]:
-    """Return the status of each word. Raises OpenQuestions, which lists the words that are not known."""
-
     def lookup_given(word: str) -> Status | None:
         return lookup_declared(word) or (
             Status.REFUSED if table.is_from_mapping and word == "refused" else None

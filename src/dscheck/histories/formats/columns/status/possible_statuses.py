@@ -4,12 +4,9 @@
     get  x    1      served
     put  x    2      shed
 
-`state` is an *unused* column: it has no role. If it were the outcome, `served` would mean success, since that
-read returned a value, and `shed` would not. So the write gets a `PossibleStatus`, which names the column and
-the status that it would give. A result such as `IOException` or `(none)` gives a read one too.
-
-A *word* is a cell in lower case, and a column's `vocabulary` is the set of its non-empty words. A *flag* is a
-spelling of true or false. The status NEGATIVE means that a call probably failed or found nothing.
+`state` is unused. If it were the outcome, `served` would mean success, since that read returned a value, and
+`shed` would not. So the write gets a `PossibleStatus`. A result such as `IOException` or `(none)` gives a
+read one too.
 """
 
 from __future__ import annotations
@@ -63,7 +60,6 @@ def find_possible_statuses(table: Table, statuses: Column, unused: Sequence[Fiel
 
 
 def _iter_possible_statuses(table: Table, column: Field) -> Iterator[Column]:
-    """Yield the `PossibleStatus` or None of each row, if an unused column may mark some as unsuccessful."""
     # With `found=false` and the value 0, the read probably found nothing, and 0 is only a default.
     if column.header_words & PRESENCE_WORDS:
         is_false = column.words.map(lambda word: FLAG_CELLS.get(word) is False, np.bool_)
@@ -78,7 +74,6 @@ def _iter_possible_statuses(table: Table, column: Field) -> Iterator[Column]:
 
 
 def _iter_errors_in_results(table: Table, statuses: Column) -> Iterator[Column]:
-    """Yield a possible status for the reads whose result looks like an error, and was never written."""
     results = table.result_field
     if results is None or table.is_from_mapping or "outcome" in table.named:
         return
@@ -114,7 +109,6 @@ def _iter_nulls_in_results(table: Table) -> Iterator[Column]:
 
 
 def _is_readable(table: Table, column: Field) -> bool:
-    """Return whether the column would be accepted as the outcome."""
     try:
         read = make_status_parser(table, column, is_named=True)
         for word in column.vocabulary:

@@ -1,4 +1,4 @@
-"""Decide which statuses of a conditional write are a *refusal*: they say that its condition was false.
+"""Decide which statuses of a conditional write are a refusal: they say that its condition was false.
 
     op   key  value  if_match  error
     put  x    1      7         PreconditionFailed
@@ -8,16 +8,8 @@ A refusal is a result, and can be checked: the key must not have had version 7. 
 the status 412. The second is in the store's own words, and may be a refusal or something like a timeout. So
 the history must pass with both meanings.
 
-The findings go into the column `evidence`, from which `resolution` derives each row's outcome. It has an
-`Evidence` for each row: its `status`, whether it `is_conditional`, and its `error` if that may be a refusal.
-
-Terms:
-
-* A *word* is a whole cell of a status or error column, in lower case.
-* A *rejection* (`Status.REJECTED`), such as 409 or "aborted", says only that the call probably had no effect.
-* A word is *declared* if the user has given its meaning with the option `outcomes`, as in
-  `badversion=refused`. That overrides what this module infers.
-* `REFUSAL` matches the certain refusals, and `LIKELY_REFUSAL` words such as "conflict" and "mismatch".
+A rejection (`Status.REJECTED`), such as 409 or "aborted", is less: it says only that the call probably had no
+effect.
 """
 
 from __future__ import annotations
@@ -84,7 +76,6 @@ def _list_status_columns(table: Table) -> list[Field]:
 
 
 def _mark_declared(table: Table) -> Mask:
-    """Return a mask of the rows to which the option `outcomes` gives another meaning than ok."""
     marked = np.zeros(len(table.lines), np.bool_)
     for column in _list_status_columns(table):
         marked |= column.words.map(lambda word: lookup_declared(word) not in (None, Status.OK), np.bool_)
@@ -141,8 +132,7 @@ def with_conditions(table: Table, evidence: Column, is_conditional: Mask) -> Col
 def mark_conditions(table: Table) -> Mask:
     """Return a mask of the operations that are a `cas`, or have a condition in the argument.
 
-    The table is the output of a mapping, a user's function that turns records into operations. The argument
-    may be in its column `argument` or `value`.
+    The table is the output of a mapping, so the argument may be in its column `argument` or `value`.
     """
     marked: Mask = table.calls.names.map("cas".__eq__, np.bool_)
     for role in filter(table.has, ("argument", "value")):

@@ -5,27 +5,9 @@
     put  x    1      409
 
 The read is ok, and returns nil. The write probably had no effect, but 409 does not guarantee that. So there
-are several *readings* of such ambiguous rows. The cautious one makes them indeterminate, which permits the
+are several readings of such ambiguous rows. The cautious one makes them indeterminate, which permits the
 most, so a violation under it is a violation under all. The literal one takes the likely meaning, here that
 the write failed. The verdict is "holds" only if the history passes under that reading too.
-
-`OutcomeResolver.resolve` is the entry point. It also counts the ambiguous rows for the report.
-
-A `Status` is the meaning of the row's cells, before the function is considered:
-
-    OK, FAILED, UNKNOWN   the call succeeded; it had no effect; it may have had one
-    REFUSED               its condition was false
-    NOT_FOUND             it found nothing, as with 404
-    PERHAPS_NOT_FOUND     it may have found nothing, as with ENOENT
-    REJECTED              it probably failed, as with 409
-    UNSENT                it was probably never sent, as with "connection refused"
-    ACCEPTED              it was received, but may not have been executed
-    UNSTATED              the cell is empty, while other rows say ok
-    NEGATIVE              the cell says false, which may mean a failure or that nothing was found
-
-A `Function` declares what an operation takes and returns. It `needs_result` if a call proves nothing without
-one, as a read does. An *unused* column is one that was given no role, such as key or outcome. A *remedy* is
-the report's advice on how to remove an ambiguity.
 """
 
 from __future__ import annotations
@@ -53,8 +35,6 @@ _UNSUCCESSFUL: Final = {Status.FAILED, Status.UNKNOWN, Status.REJECTED, Status.U
 
 
 class Reading(Enum):
-    """An interpretation of the ambiguous operations."""
-
     CAUTIOUS = auto()
     """They are indeterminate."""
     LITERAL = auto()
@@ -88,19 +68,15 @@ class PossibleStatus(NamedTuple):
 
     @property
     def remedy(self) -> str:
-        """Advice on how to declare the column's role."""
         option = format_option("columns", f"outcome={self.header}")
         use = f"use {option}" if self.is_readable else "read it in a mapping"
         return f"{use}, or {format_option('columns', 'outcome=')} if it is about something else"
 
 
 class Evidence(NamedTuple):
-    """What a row says about its outcome."""
-
     status: Status | None
     """From the columns of the outcome and the errors. None if they are empty."""
     possible_status: PossibleStatus | None = None
-    """From an unused column that may be the outcome."""
     timed_out: bool = False
     """Whether another cell of an unsuccessful row reports a timeout."""
     found_nothing: bool = False
@@ -108,14 +84,11 @@ class Evidence(NamedTuple):
     error: str = ""
     """The row's error, as a pattern for the option `outcomes`, if it may say that a condition was false."""
     is_conditional: bool = False
-    """Whether it is a conditional write to a `versioned-kv`, the data type of stores such as etcd and S3."""
+    """Whether it is a conditional write to a `versioned-kv`."""
 
 
 class Case(NamedTuple):
-    """All that the outcome of a row depends on."""
-
     name: str
-    """The name of the row's function."""
     function: Function | None
     """None if no built-in data type has the name."""
     evidence: Evidence
@@ -124,8 +97,6 @@ class Case(NamedTuple):
 
 @dataclass(slots=True)
 class OutcomeResolver:
-    """Classifies outcomes under one reading, and counts the ambiguous ones."""
-
     reading: Reading = Reading.CAUTIOUS
     result_column: str = ""
     """The header of an unused column that may have the missing results."""
@@ -153,12 +124,10 @@ class OutcomeResolver:
         return self._count_ambiguous(reason, "remove the write if it had no effect", 1)
 
     def iter_omissions(self) -> Iterator[Omission]:
-        """Yield the operations that were counted as unknown because they are ambiguous."""
         for (reason, remedy), count in self._ambiguous.items():
             yield count_omission(count, "outcome", reason, remedy=remedy, may_hide=True)
 
     def _resolve_status(self, case: Case, count: int) -> RowOutcome:
-        """Return the outcome that all of the row's evidence gives, whether or not it has a result."""
         evidence = case.evidence
         status, possible_status = evidence.status, evidence.possible_status
         if (refusal := self._resolve_refusal(case, count)) is not None:
@@ -188,8 +157,8 @@ class OutcomeResolver:
     def _resolve_refusal(self, case: Case, count: int) -> RowOutcome | None:
         """Return the outcome of a write whose condition was false, or may have been; else None.
 
-        A *refused* conditional write has run and returned false. That says something about the state, which
-        is checked, so its outcome is ok. A *failed* write says only that it had no effect.
+        A refused write has run and returned false. That says something about the state, which is checked, so
+        its outcome is ok. A failed write says only that it had no effect.
 
         If the status is REFUSED, that is certain. But an unrecognised error of a conditional write may mean a
         refusal too. The cautious reading then keeps the row as failed or unknown, and the others make it a
@@ -202,8 +171,8 @@ class OutcomeResolver:
         if not evidence.error or evidence.timed_out or evidence.status in (None, Status.OK):
             return None
         # A plain `cas` that failed claims nothing about its condition, as in Jepsen. So only one with an
-        # unknown status is in question. With `has_own_functions`, a user's specification defines the
-        # functions, and the name `cas` implies nothing.
+        # unknown status is in question. If a user's specification defines the functions, the name `cas`
+        # implies nothing.
         is_unknown_cas = is_cas and evidence.status is Status.UNKNOWN and not has_own_functions.get()
         if not (evidence.is_conditional or is_unknown_cas):
             return None
