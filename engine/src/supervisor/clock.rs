@@ -13,10 +13,8 @@
 //!
 //! There is one virtual time, `now`. The wall clock and the monotonic clock differ only in their origins.
 //!
-//! The *supervisor* is the process that traces the simulated program. A *trapped* system call *stops* the
-//! calling thread, and the supervisor then handles the call and may run another thread. Each time that it
-//! resumes a thread, it refills `reads_left` with `allow_untrapped_reads`. So a thread that polls the clock
-//! in a loop still stops regularly.
+//! The scheduler refills `reads_left` each time that it resumes a thread. So a thread that polls the clock in
+//! a loop still stops regularly.
 
 use std::ffi::CStr;
 use std::fs::File;
@@ -54,7 +52,6 @@ pub const SHARED_DESCRIPTOR: i32 = 63;
 #[repr(C)]
 struct Page {
     now: AtomicI64,
-    /// How many more reads need no system call.
     reads_left: AtomicI64,
     /// The value of each clock at time 0, by its id.
     origins: [AtomicI64; CLOCK_COUNT],
@@ -173,7 +170,6 @@ impl Clock {
         }
     }
 
-    /// Returns what the program's clock with this id shows.
     pub fn read(&self, id: i32) -> Time {
         self.origin(id) + self.now()
     }
@@ -187,16 +183,14 @@ impl Clock {
         self.page.reads_left.store(UNTRAPPED_READS, Relaxed);
     }
 
-    /// Returns whether a file is the one that has the shared pages.
     pub fn is_shared_file(&self, file: &File) -> bool {
         let identify = |file: &File| file.metadata().map(|found| (found.dev(), found.ino())).ok();
         identify(file) == identify(&self.file)
     }
 }
 
-/// Redirects the vDSO of a program that has mapped the shared pages. Returns whether that succeeded.
-///
-/// `thread` is one of the program's threads, and `vdso` is the address of the vDSO in the program.
+/// Redirects the vDSO, at the address `vdso`, of a program that has mapped the shared pages. Returns whether
+/// that succeeded.
 pub fn patch_vdso(thread: Tracee, vdso: u64) -> bool {
     // movabs rax, ADDRESS; jmp rax
     let jump = [&[0x48, 0xb8], &(SHARED_ADDRESS + PAGE_SIZE).to_le_bytes()[..], &[0xff, 0xe0]].concat();

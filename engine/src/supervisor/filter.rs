@@ -1,8 +1,7 @@
 //! The seccomp filter. It lets a list of known system calls through, and stops the thread at all others.
 //!
-//! At a stop, the supervisor, which traces the simulated program with ptrace, handles the call. A stop costs
-//! two context switches, so calls that need no simulation avoid it. `build` returns this program, in classic
-//! BPF:
+//! A stop costs two context switches, so calls that need no simulation avoid it. The filter is this program,
+//! in classic BPF:
 //!
 //! ```text
 //! if the architecture is not x86-64: kill the process
@@ -51,7 +50,6 @@ const STATUS_CALLS: &[Sysno] = &[
     stat, fstat, lstat, newfstatat, statx, statfs, fstatfs, chmod, fchmod, fchmodat, chown, fchown, fchownat,
 ];
 
-/// Returns the filter. `has_network` means that the program's sockets use the simulated network.
 pub fn build(has_network: bool, rules: Rules) -> Vec<sock_filter> {
     let mut allowed = [DETERMINISTIC, if has_network { &[] } else { SOCKET_QUERIES }].concat();
     if has_network && rules.has_linux_calls {

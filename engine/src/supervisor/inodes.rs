@@ -156,7 +156,6 @@ impl Inodes {
         }
     }
 
-    /// Takes note of any modification of any of the node's files.
     pub fn refresh_all(&mut self, now: Timestamp) {
         self.visit_files(|inodes, file, _| _ = inodes.refresh(file, now));
     }

@@ -2,10 +2,9 @@
 //!
 //! This keeps nodes and runs from affecting each other. It is not a sandbox for hostile programs.
 //!
-//! A *node* is one simulated server. The process that launches it calls `enter_namespaces`, and forks. The
-//! child calls `set_up_namespaces`, and becomes the *supervisor*, which starts and traces the node's program.
-//! A node whose program is /tmp/raft/node then sees a /tmp that has only `raft`, read-only, and its own
-//! files.
+//! The process that launches a node calls `enter_namespaces`, and forks. The child calls `set_up_namespaces`,
+//! and becomes the supervisor. A node whose program is /tmp/raft/node then sees a /tmp that has only `raft`,
+//! read-only, and its own files.
 
 use std::ffi::{CStr, CString};
 use std::fs::{self, File};
@@ -125,7 +124,6 @@ fn restore(original: &File, path: &Path) -> io::Result<()> {
 }
 
 fn bind(original: &File, path: &Path) -> io::Result<()> {
-    // `link_to` gives the path in /proc/self/fd, which leads even to a hidden entry.
     mount(&os::link_to(original), path, c"", libc::MS_BIND | libc::MS_REC, c"")
 }
 

@@ -5,11 +5,6 @@
 //!    `rdtsc` fault, installs the seccomp filter, and executes the program.
 //! 3. After this and each later `exec`, `prepare_new_image` replaces the random bytes that the kernel passes
 //!    (`AT_RANDOM`), patches `rdrand`, and redirects the vDSO's reads of the time to the virtual clock.
-//!
-//! The program runs under ptrace, and the filter stops it at the system calls that the supervisor simulates.
-//! The *virtual clock* is the simulated time. It lies in pages that the supervisor shares with the program,
-//! which inherits them as the file `SHARED_DESCRIPTOR` and maps them at `SHARED_ADDRESS`. The vDSO is the
-//! code that the kernel maps into each process, so that reading the time needs no system call.
 
 use std::ffi::{CString, c_char};
 use std::io;
@@ -141,7 +136,7 @@ impl Supervisor {
         // Run until the thread has stopped at the entry and at the exit of the call. `Stop::CallEntry` is a
         // further stop, which the seccomp filter causes, and does not count. A signal that arrives meanwhile
         // is kept, and delivered when the thread is next resumed.
-        let mut boundaries = 0; // the entry and the exit of the call
+        let mut boundaries = 0;
         while boundaries < 2 {
             thread.resume_to_call_boundary();
             match self.wait_for_stop(thread)? {

@@ -5,20 +5,29 @@
 //! example, its thread stays stopped, and the clock jumps ahead once no other thread has work.
 //!
 //! The simulation runs the program in *turns*. A turn passes it some input, and lasts until it has no work up
-//! to a given time. After `launch` has started the program, in the namespaces of `isolation`:
+//! to a given virtual time. The program is either a node that exchanges lines on its standard streams, or a
+//! *server*, such as a database, which uses sockets on a simulated network.
 //!
-//! * `turns` receives the input and the time limit of each turn, and sends back the output of `streams`;
-//! * `scheduler` chooses the next thread, and advances the `clock` when all of them wait;
-//! * `filter` stops that thread at each system call that is not known to be deterministic;
-//! * `calls` answers the call, lets the kernel execute it, or makes the thread wait;
-//! * `watchdog` and `spinning` switch away from a thread that makes no system call;
-//! * `processes` follows the starts and ends of threads;
-//! * `network` carries the connections of a server to other machines;
-//! * `rdrand` seeds the processor's random numbers, and `inodes` keeps the times of files;
-//! * `disk` keeps what would survive a power loss.
+//! * `turns`: receives the input and the time limit of each turn, and sends back the output.
+//! * `streams`: the standard streams, which carry both.
+//! * `scheduler`: chooses the next thread, and advances the clock when all of them wait.
+//! * `clock`: the virtual clock.
+//! * `thread`: the state of each thread.
+//! * `filter`: the seccomp filter, which traps each system call that is not known to be deterministic.
+//! * `calls`: answers a trapped call, lets the kernel execute it, or makes the thread wait.
+//! * `watchdog`, `spinning`: switch away from a thread that makes no system call.
+//! * `processes`: follows the starts and ends of threads.
+//! * `launch`, `isolation`: start the program, in namespaces of its own.
+//! * `network`: carries the connections of a server to other machines.
+//! * `disk`: keeps what would survive a power loss.
+//! * `inodes`, `rdrand`: make the times of files and the processor's random numbers deterministic.
+//! * `rules`: the behaviours that differ between revisions of plans.
+//! * `tracee`, `os`: wrap the kernel's interfaces.
 //!
-//! `thread` has the state of each thread, and `tracee` and `os` wrap the kernel's interfaces. A supervisor
-//! waits for any child and uses `SIGALRM`, so it needs a single-threaded process of its own.
+//! A *stop* is a point at which a thread returns control to the supervisor, usually a trapped call. A
+//! *stalled* thread is not scheduled for some virtual time.
+//!
+//! A supervisor waits for any child and uses `SIGALRM`, so it needs a single-threaded process of its own.
 
 mod calls;
 mod clock;
@@ -94,10 +103,8 @@ pub struct Supervisor {
     watchdog: Watchdog,
     pub caveats: Caveats,
     streams: Streams,
-    /// The simulated network. It is `None` for a node that exchanges lines on its standard input and output.
-    ///
-    /// A real server, such as a database, uses sockets instead. The input and the output of a turn are then
-    /// TCP and UDP segments, and its standard output goes to the log, like its standard error.
+    /// Only a server has one. The input and the output of a turn are then TCP and UDP segments, and its
+    /// standard output goes to the log, like its standard error.
     network: Option<Network>,
     /// The user and the group of the programs that start from now on, if not the supervisor's.
     pub user: Option<(u32, u32)>,
@@ -211,8 +218,6 @@ impl Supervisor {
         // The supervisor needs copies of the program's file descriptors. Some containers allow ptrace, but
         // not such copies. So try one here, in order to fail at the start.
         self.threads[root].duplicate(0)?;
-        // Seed the random bytes that the kernel passes at `exec`, and redirect the program's reads of the
-        // clock.
         self.prepare_new_image(root)
     }
 

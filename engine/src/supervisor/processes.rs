@@ -1,12 +1,5 @@
 //! Follows the starts and ends of threads and processes, and keeps the supervisor's list of them.
 //!
-//! The supervisor traces a program with ptrace, and lets only one of its threads run at a time. Its scheduler
-//! resumes that thread, and calls `wait_for_stop`. If the thread has called `clone`, `exec` or `exit`, one of
-//! the other functions here updates the list, `threads`.
-//!
-//! A `Tracee` is the id of a thread. A process has the id of its first thread, so `thread.process == id`
-//! means that `id` is the first thread of that thread's process.
-//!
 //! The kernel ends the threads of a process concurrently. The supervisor waits until all of them are gone
 //! before it runs another, so that the program cannot observe their order.
 
@@ -27,10 +20,7 @@ impl Supervisor {
                 Some((thread, Stop::Exit(status))) => ended.push((thread, status)),
                 Some((thread, _)) => self.early_threads.push(thread), // new, and not registered yet
                 None => {
-                    // The periodic alarm of the watchdog has interrupted the wait. If the thread has run for
-                    // too long, `check` preempts it, and returns the simulated time that it has used. The
-                    // thread is not scheduled until that time has passed. The point of a preemption depends
-                    // on real time, so `caveats` records that the run may not be repeatable.
+                    // The watchdog's alarm has interrupted the wait.
                     if let Some(used) = self.watchdog.check(&mut self.threads[id]) {
                         self.threads[id].stalled_until = self.clock.after(used);
                         self.caveats.was_preempted = true;
@@ -60,7 +50,6 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Waits for the end of each process that has just received `SIGKILL`.
     pub(super) fn reap_killed(&mut self) -> io::Result<()> {
         // No thread is running, so each one is in a ptrace stop unless the signal has taken it out of that.
         let killed = self.threads.iter().filter(|thread| !thread.id.is_stopped());
@@ -68,7 +57,6 @@ impl Supervisor {
         processes.into_iter().try_for_each(|process| self.wait_for_end(process))
     }
 
-    /// Registers the thread or process that `parent` has just created.
     pub(super) fn add_child(&mut self, parent: Tracee) -> io::Result<Tracee> {
         let child = parent.new_child();
         let parent = &self.threads[parent];
@@ -122,7 +110,6 @@ impl Supervisor {
         if !is_process {
             return;
         }
-        // A root is a process that the supervisor itself started. Its end is the end of the program.
         if self.roots.contains(&id) {
             self.exit_status = Some(status);
         }
@@ -132,7 +119,6 @@ impl Supervisor {
             self.wake_changed_futexes(); // the kernel has marked the robust mutexes that the process held
         }
         self.expect_signal(None); // any thread may have a SIGCHLD pending
-        // `Retry` marks a blocked call that waits for the end of some process, and is then executed again.
         for thread in self.threads.iter_mut() {
             if thread.wait().is_some_and(|wait| matches!(wait.event, Event::Retry)) {
                 thread.state = State::Ready;
@@ -140,7 +126,6 @@ impl Supervisor {
         }
     }
 
-    /// Lets the parent of `vfork` run again, since its child has called `exec` or has ended.
     fn release_vfork_parent(&mut self, child: Tracee) {
         for thread in self.threads.iter_mut() {
             if matches!(thread.state, State::InVfork(awaited) if awaited == child) {

@@ -1,19 +1,14 @@
 //! Chooses which thread runs, and for how long. All other threads are stopped meanwhile.
 //!
-//! `run_threads` is the loop of one *turn*, which runs the program up to a given virtual time:
+//! `run_threads` is the loop of one turn:
 //!
 //! 1. If no thread is ready, the clock jumps to the next deadline. If that is too late, the turn ends.
 //! 2. The seed picks one of the ready threads, which runs to its next trapped system call.
 //! 3. The thread goes on, unless it waits. But one time in 8 another is picked, and sometimes it is
-//!    *stalled*: it may not run for up to 10 ms, as if the kernel had preempted it.
+//!    stalled for up to 10 ms, as if the kernel had preempted it.
 //!
 //! Computing takes no virtual time, and a trapped call takes only 1 µs. A thread in a busy loop would thus
 //! need a million stops for one second. So such a thread is stalled too; see `count_poll` and `count_call`.
-//!
-//! The `Supervisor` traces the program with ptrace. A system call is *trapped* if the supervisor intercepts
-//! it. A *stop* is any point at which a thread returns control to the supervisor, usually a trapped call. The
-//! *watchdog* is a real-time alarm that interrupts a thread which does not stop by itself. A thread is
-//! *spinning* if it loops without any system call, as in `while (!flag) {}`.
 
 use std::io;
 
@@ -25,7 +20,6 @@ use crate::util::random::Random;
 
 /// Every turn lasts at least this long, so that it makes progress.
 const MIN_TURN: Time = 200 * MICROSECOND;
-/// After one in so many stops, the next thread is picked again.
 const SWITCH_ONE_IN: usize = 8;
 /// A thread is stalled after one in so many stops. Each start of a program draws one of these rates.
 ///
@@ -39,7 +33,6 @@ const MAX_POLL_INTERVAL: Time = MILLISECOND;
 const FAST_CALLS: i64 = 20_000;
 const SLOW_CALL_DURATION: Time = 250 * MICROSECOND;
 
-/// The seeded choices of the scheduler.
 pub struct Schedule {
     seed: u64,
     pub random: Random,
@@ -95,10 +88,8 @@ impl Supervisor {
                     ready.push(thread);
                 }
             }
-            // `must_end_turn` is set, for example, after an output at which a fault is to begin.
             let is_last = next_time > until || self.streams.must_end_turn;
-            // Only a real server has a `network`. Once all its threads wait or the turn ends, find the
-            // connections that it has closed, and add the segments that it has sent to the output.
+            // Once all of a server's threads wait or the turn ends, its closes are sent.
             let is_due = ready.is_empty() || (is_last && self.rules.has_tcp_states);
             if let Some(network) = self.network.as_mut().filter(|_| is_due) {
                 network.collect_closes();
@@ -121,8 +112,7 @@ impl Supervisor {
     fn run_thread(&mut self, id: Tracee) -> io::Result<()> {
         loop {
             self.watchdog.reset();
-            // The thread is at the entry of a trapped call, or in a wait that is over, or ready to be
-            // resumed. `take` leaves the state `Ready`, which the handlers may change again.
+            // `take` leaves the state `Ready`, which the handlers may change again.
             match std::mem::take(&mut self.threads[id].state) {
                 State::AtCall => self.handle_call(id)?,
                 State::Waiting(wait) => self.end_wait(*wait)?,
@@ -146,10 +136,8 @@ impl Supervisor {
         }
     }
 
-    /// Lets a thread execute until it stops again, and notes why it stopped.
     pub(super) fn run_to_next_stop(&mut self, id: Tracee) -> io::Result<()> {
         let process = self.threads[id].process;
-        // The thread may read the clock a limited number of times without a stop. Refill that allowance.
         self.clock.allow_untrapped_reads();
         let stop = self.resume(id)?;
         self.clock.advance_to(self.clock.after(TICK));
@@ -204,9 +192,6 @@ impl Supervisor {
     }
 
     /// Counts any trapped call, so that time passes for a thread in an endless loop of them.
-    ///
-    /// The call also shows that the thread is not spinning. `call_count` and `poll_count` are reset when the
-    /// thread waits.
     fn count_call(&mut self, id: Tracee) {
         let thread = &mut self.threads[id];
         thread.spin_time = 0;

@@ -1,19 +1,16 @@
 //! Switches away from a thread that spins on memory, at a point that is the same in every run.
 //!
 //! Threads are switched only at system calls, so `while (!flag) {}` would never let the thread run that sets
-//! the flag. A timer notices such a loop, but at an instruction that depends on real time.
+//! the flag. The watchdog notices such a loop, but at an instruction that depends on real time.
 //!
 //! While no other thread runs, the loop goes through a cycle of states. The supervisor single-steps it until
 //! a state recurs, and then on to a point that depends only on the cycle and the seed. There the thread is
-//! *stalled*: it may not run for some virtual time. So it does not matter when the search began, and a search
-//! that finds no cycle has no effect on the run.
+//! stalled. So it does not matter when the search began, and a search that finds no cycle has no effect on
+//! the run.
 //!
 //! A state has only the registers and the top of the stack. A loop that ends by itself can therefore look
-//! like a cycle, if it keeps its counter elsewhere. So a cycle that the timer has found counts only if the
+//! like a cycle, if it keeps its counter elsewhere. So a cycle that the watchdog has found counts only if the
 //! next search finds it again.
-//!
-//! The supervisor controls each thread, a `Tracee`, with ptrace. A `Stop` is the reason why a thread has
-//! returned control: a system call, a signal, its exit, or an interrupt by the supervisor.
 
 use std::io;
 
@@ -33,8 +30,7 @@ impl Supervisor {
     /// Stalls a stopped thread if it is in a cycle, and then returns `Stop::Interrupt`.
     ///
     /// If the thread reaches another stop during the search, such as a system call, it returns that stop. If
-    /// no state recurs within `MAX_CYCLE_INSTRUCTIONS`, it returns `None`. `is_timed` says whether the timer
-    /// has started the search.
+    /// no state recurs, it returns `None`. `is_timed` says whether the watchdog has started the search.
     pub(super) fn stall_if_spinning(&mut self, id: Tracee, is_timed: bool) -> io::Result<Option<Stop>> {
         // The first step may only leave a system call or enter a signal handler.
         if let Some(stop) = self.step(id)? {
@@ -83,8 +79,7 @@ impl Supervisor {
             id.single_step();
             match self.wait_for_stop(id)? {
                 Stop::Signal(libc::SIGTRAP) => return Ok(None),
-                // The timer (`watchdog`) interrupts a thread either to start a search like this one, or to
-                // preempt it after it has run for too long. Only a preemption ends the search.
+                // This interrupt was meant to start a search. Only a preemption ends the present one.
                 Stop::Interrupt if !self.watchdog.has_preempted => {}
                 stop => return Ok(Some(stop)),
             }

@@ -1,20 +1,8 @@
 //! The program's standard streams, which carry the input and the output of each turn.
 //!
-//! A *turn* is one stretch of the program's execution. Its input is fed into the pipe of standard input.
-//! Standard output and error are pipes too, but nothing goes through them: the supervisor takes the bytes
-//! from the memory of the thread that writes. So a write never blocks, and its virtual time is known.
-//!
-//! The *supervisor* is the process that traces the program, and its *scheduler* chooses which thread runs.
-//! One turn goes as follows:
-//!
-//! 1. `begin_turn` queues the input, and clears `must_end_turn`.
-//! 2. The scheduler runs threads, and calls `feed_input` in between. Each write to a captured pipe goes to
-//!    `capture`, which may set `must_end_turn`.
-//! 3. The turn ends when the scheduler finds that flag set, or when no thread has work before the turn's time
-//!    limit. `take_chunks` then returns the output to the simulation.
-//!
-//! A program is either a node that exchanges lines on its standard streams, or a *server*, which uses
-//! sockets. The output of a server is its network traffic, encoded as *segments* (`add_segments`).
+//! The input is fed into the pipe of standard input. Standard output and error are pipes too, but nothing
+//! goes through them: the supervisor takes the bytes from the memory of the thread that writes. So a write
+//! never blocks, and its virtual time is known.
 
 use std::collections::VecDeque;
 use std::fs::{File, Metadata};
@@ -93,8 +81,7 @@ impl Streams {
         [&self.stdin.read_end, &self.stdout.write_end, &self.stderr.write_end].map(File::as_raw_fd)
     }
 
-    /// Sends the byte that a new process reads before it executes the program. The process thereby waits
-    /// until the supervisor has begun to trace it.
+    /// Sends the byte for which a new process waits before it executes the program.
     pub fn send_start_byte(&self) -> io::Result<()> {
         (&self.stdin.write_end).write_all(&[0])
     }
@@ -106,7 +93,6 @@ impl Streams {
         self.must_end_turn = false;
     }
 
-    /// Moves as much input into the pipe as fits.
     pub fn feed_input(&mut self) -> io::Result<()> {
         let count = write_what_fits(&self.stdin.write_end, self.input.make_contiguous())?;
         self.input.drain(..count);
@@ -126,7 +112,6 @@ impl Streams {
         self.stdout.is(file) && !self.logs_output
     }
 
-    /// Records a write to standard output or standard error.
     pub fn capture(&mut self, file: &Metadata, time: Time, data: Vec<u8>) {
         self.turn_bytes += data.len();
         self.must_end_turn |= self.turn_bytes > MAX_TURN_BYTES;
@@ -139,7 +124,6 @@ impl Streams {
         }
     }
 
-    /// Records a server's network traffic as output.
     pub fn add_segments(&mut self, time: Time, segments: Vec<u8>) {
         self.turn_bytes += segments.len();
         self.must_end_turn |= self.stop_at_output || self.turn_bytes > MAX_TURN_BYTES;

@@ -7,11 +7,6 @@
 //! AtCall    the call would block, so it becomes a `Wait` for `Event::Descriptors`
 //! Waiting   once the pipe has data, the kernel executes the call, and the thread runs on
 //! ```
-//!
-//! A `Call` edits the registers of the stopped thread, to change the call, to skip it, or to repeat it later.
-//!
-//! The *supervisor* runs a program under ptrace, one thread at a time. A `Tracee` is the id of a traced
-//! thread, and a call is *trapped* if the seccomp filter stops the thread at it. A `Time` is simulated.
 
 use std::fs::File;
 use std::io;
@@ -31,7 +26,8 @@ use super::tracee::Tracee;
 const NO_CALL: u64 = u64::MAX;
 pub const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
-/// A system call at which a thread is stopped.
+/// A system call at which a thread is stopped. Its methods edit the thread's registers, to change the call,
+/// to skip it, or to repeat it later.
 #[derive(Clone, Copy)]
 pub struct Call {
     pub thread: Tracee,
@@ -88,7 +84,7 @@ pub enum Event {
         value: u32,
         since: Time,
     },
-    /// Any of these files has one of its events for `poll`.
+    /// Any of these files has one of its events for `poll`. They are the supervisor's duplicates.
     Descriptors(Vec<(File, i16)>),
     /// A pipe or socket has one of these events, for a call that has transferred `done` bytes so far.
     Transfer {
@@ -126,7 +122,6 @@ impl Wait {
         os::poll(&mut entries)
     }
 
-    /// Appends an entry for `poll` for each file that it waits for.
     fn list_files(&self, entries: &mut Vec<libc::pollfd>) {
         match &self.event {
             Event::Descriptors(files) => {
@@ -141,7 +136,6 @@ impl Wait {
 
 #[derive(Default)]
 pub enum State {
-    /// It can be resumed.
     #[default]
     Ready,
     /// It is stopped at a system call that has not been handled yet.
@@ -155,7 +149,6 @@ pub enum State {
 
 pub struct Thread {
     pub id: Tracee,
-    /// The id of its process, which is that of the main thread.
     pub process: Tracee,
     /// A handle of its process, through which the supervisor duplicates descriptors.
     pidfd: Rc<File>,
@@ -187,7 +180,6 @@ impl Thread {
         Ok(Thread::new(id, id, Rc::new(id.open_pidfd()?)))
     }
 
-    /// Returns a new thread of the same process.
     pub fn sibling(&self, id: Tracee) -> Thread {
         Thread::new(id, self.process, self.pidfd.clone())
     }

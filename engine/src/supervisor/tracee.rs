@@ -1,10 +1,6 @@
 //! Access to a traced thread through ptrace and /proc: its registers, its memory, and resuming it.
 //!
-//! The supervisor resumes a thread with `Tracee::resume`, and `wait` then returns the reason for its next
-//! `Stop`. A request for a thread that has been killed has no effect. The next `wait` reports its end.
-//!
-//! The *supervisor* is the process that runs this code, and controls the simulated programs. It has installed
-//! a seccomp *filter* in them, which stops a thread at each system call that the supervisor must handle.
+//! A request for a thread that has been killed has no effect. The next `wait` reports its end.
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -21,7 +17,6 @@ use super::os::{check, own};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Tracee(pub i32);
 
-/// The reason why a thread no longer runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stop {
     /// The seccomp filter has trapped a system call, which has not run yet.
@@ -29,11 +24,9 @@ pub enum Stop {
     /// It is at the boundary of a system call, after `resume_to_call_boundary`. If it was resumed at
     /// `CallEntry`, that call has returned.
     CallExit,
-    /// It has created a thread or a process.
     Clone,
     /// It has created a process with `vfork`, and will wait until that calls `exec` or exits.
     Vfork,
-    /// It has replaced its program.
     Exec,
     /// It is new, or was interrupted.
     Interrupt,
@@ -54,7 +47,6 @@ pub fn wait() -> io::Result<Option<(Tracee, Stop)>> {
     }
 }
 
-/// Waits until no child is left.
 pub fn reap_all() {
     while wait().is_ok() {}
 }

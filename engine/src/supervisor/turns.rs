@@ -1,8 +1,8 @@
-//! Serves the requests for *turns*. A turn passes input to the program, and runs it up to a virtual time.
+//! Serves the simulation's requests for turns.
 //!
-//! The *supervisor* traces one simulated program. It lives in a Python process, the *launcher*, to which the
-//! simulation sends requests over a socket. The launcher calls `serve_turns`, handles the message that this
-//! returns, and calls it again. A run has thousands of turns, so these are served here, without Python.
+//! The supervisor lives in a Python process, to which the simulation sends requests over a socket. That
+//! process calls `serve_turns`, handles the message that this returns, and calls it again. A run has
+//! thousands of turns, so these are served here, without Python.
 //!
 //! The layouts are these, with the sizes in bytes. Numbers are little-endian, and `NEVER` stands for none.
 //!
@@ -16,9 +16,8 @@
 //!          and for each write: is to the log (1), time (8), size (8), data
 //! ```
 //!
-//! In the reply, `time` is the program's clock after the turn, and the *wake time* is when it has work again
-//! without further input. *Caveats* are things that the program did and the simulation does not cover, such
-//! as an unsupported system call. The writes are the program's output, followed by its log.
+//! In the reply, `time` is the program's clock after the turn, and the wake time is when it has work again
+//! without further input. The writes are the program's output, followed by its log.
 //!
 //! `simulation/machines/supervised.py` is the other side. A message is sent in packets, and ends with the
 //! first one that is not full. So a message that fills its last packet is followed by an empty packet.
@@ -38,7 +37,6 @@ struct Request<'a> {
     now: Time,
     /// The time up to which the program may run. If it is negative, only the network handles its input.
     until: Time,
-    /// How far a fault has moved the wall clock.
     clock_offset: Time,
     /// These three end the turn early, so that a fault can begin directly after such an event.
     stop_at_output: bool,
@@ -97,8 +95,6 @@ impl Supervisor {
     fn run_turn(&mut self, request: &Request) -> io::Result<Option<Time>> {
         self.pass_time(request.now);
         self.set_wall_offset(request.clock_offset);
-        // A real server has a simulated network, and its input is TCP and UDP segments. The segments that the
-        // network sends in response become output of this turn. Any other program gets the input on stdin.
         if let Some(network) = &mut self.network {
             network.receive(request.input)?;
             if request.until < 0 {
@@ -115,7 +111,7 @@ impl Supervisor {
         self.stop_at_file_change = request.stop_at_file_change;
         self.stop_at_tearable_write = request.stop_at_tearable_write;
         [self.disk_errors.write_percentage, self.disk_errors.sync_percentage] = request.disk_errors;
-        self.schedule.begin_turn(request.now); // seeds the random scheduling of threads
+        self.schedule.begin_turn(request.now);
         self.run_threads(request.until)
     }
 
@@ -143,7 +139,7 @@ impl Supervisor {
     }
 }
 
-/// Repeats a call that a signal has interrupted, such as the periodic alarm that detects spinning threads.
+/// Repeats a call that a signal has interrupted, such as the watchdog's alarm.
 fn retry(mut call: impl FnMut() -> io::Result<usize>) -> io::Result<usize> {
     loop {
         match call() {

@@ -1,7 +1,6 @@
 //! Interrupts a thread that does not stop by itself: it spins, or waits in a call that is not simulated.
 //!
-//! The supervisor runs one traced thread at a time, until that thread *stops* at a system call. A thread that
-//! does not stop may be waiting for another one, which cannot run meanwhile. So a periodic alarm makes the
+//! Such a thread may be waiting for another one, which cannot run meanwhile. So a periodic alarm makes the
 //! supervisor look at the CPU time that the thread has used since its last stop:
 //!
 //! ```text
@@ -10,9 +9,8 @@
 //! 3 s in the same loop                      let virtual time pass 50 times as fast as CPU time
 //! ```
 //!
-//! The search for a *cycle* single-steps the thread, to see whether it returns to the same state and so is
-//! spinning. That keeps the run repeatable. A preemption does not, since its point depends on real time. The
-//! speed-up lets a loop that waits for a distant timer end in little real time.
+//! The search for a cycle keeps the run repeatable. A preemption does not, since its point depends on real
+//! time. The speed-up lets a loop that waits for a distant timer end in little real time.
 
 use std::ptr::null_mut;
 
@@ -110,12 +108,10 @@ impl Watchdog {
             return None;
         }
         thread.id.interrupt();
-        // `spin_time` is the thread's CPU time since its last system call, across preemptions.
         thread.spin_time += used;
         self.slice = SLICE;
         self.reset();
         self.has_preempted = true;
-        // This counts how often the thread was found in a cycle. It has not been found in one this time.
         thread.spin_count = 0;
         set_alarm_interval(SLICE / 2);
         Some(if thread.spin_time > ENDLESS_LOOP { SPEED_UP * SLICE } else { SLICE })

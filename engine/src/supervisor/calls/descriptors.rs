@@ -1,21 +1,8 @@
 //! System calls that may wait for a descriptor: `read`, `write`, `poll` and their relatives.
 //!
-//! The supervisor traces a program, runs one of its threads at a time, and stops it before each system call.
-//! A handler here gets the `Call`, and returns an `Action`: the kernel executes it (`Execute`), the
-//! supervisor supplies its result (`Return`, `Fail`), or the thread waits (`Wait`).
-//!
-//! No thread may block in the kernel, where the supervisor could not see that it waits. So for a `read` of an
-//! empty pipe, the supervisor keeps the thread stopped, and polls its own duplicate of the descriptor. Once
-//! that is readable, it lets the kernel execute the call. If a timeout expires first, in virtual time,
-//! `time_out` writes the result itself. `transfers.rs` has the reads and writes that may wait more than once.
-//!
-//! A call with an invalid descriptor goes to the kernel, which reports the error.
-//!
-//! The handlers use two helpers of the supervisor:
-//!
-//! * `count_poll` notes a call that returns at once, and so may be part of a busy loop. After many of these,
-//!   the thread is delayed, so that virtual time passes and other threads run.
-//! * `allow_unsimulated` lists a call in the report as not simulated, and returns `Execute`.
+//! For a `read` of an empty pipe, the supervisor keeps the thread stopped, and polls its own duplicate of the
+//! descriptor. Once that is readable, it lets the kernel execute the call. If a timeout expires first, in
+//! virtual time, `time_out` writes the result itself.
 
 use std::fs::{File, Metadata};
 use std::io;
@@ -60,12 +47,10 @@ impl Supervisor {
         self.read_in_parts(call, file)
     }
 
-    /// Handles `write`, `sendto` and the like, by the kind of file that they write to.
     pub(super) fn write(&mut self, call: &Call) -> io::Result<Action> {
         let Some((file, metadata)) = self.inspect(call, 0) else { return Ok(Action::Execute) };
         let is_send = matches!(call.number, Sysno::sendto | Sysno::sendmsg);
-        // Standard output and standard error are captured: the supervisor keeps their data for the simulator.
-        // They are not sockets, so a `send` to them is left to the kernel.
+        // The standard streams are not sockets, so a `send` to them is left to the kernel.
         if self.streams.is_captured(&metadata) && !is_send {
             let data = read_buffers(call);
             let size = data.len() as i64;
@@ -75,11 +60,10 @@ impl Supervisor {
         if self.network.is_some() && self.rules.has_linux_calls && is_internet_socket(&file) {
             return Ok(self.send_datagram(call, &file));
         }
-        // `send` takes data that goes to the simulated network, and returns `None` for other sockets.
         if let Some(action) = metadata.file_type().is_socket().then(|| self.send(call, &file)).flatten() {
             return Ok(action);
         }
-        // A regular file never blocks. `modify_file` executes the call, and notes it for the simulated disk.
+        // A regular file never blocks.
         if metadata.is_file() {
             return self.modify_file(call);
         }
@@ -96,7 +80,6 @@ impl Supervisor {
         Ok(self.wait_until_ready(call, file, POLLOUT))
     }
 
-    /// Records a write to standard output or standard error.
     pub(super) fn capture(&mut self, stream: &Metadata, data: Vec<u8>) {
         self.streams.capture(stream, self.clock.now(), data);
         self.has_data_at_risk |= self.streams.is_output(stream) && self.disk.has_unsynced_change();
@@ -113,10 +96,7 @@ impl Supervisor {
         }
     }
 
-    /// Handles all variants of `poll`, `select` and `epoll_wait`.
     pub(super) fn poll(&mut self, call: &Call) -> Action {
-        // A `signalfd` shows the signals of the process that polls it. So the supervisor's duplicate would
-        // not be ready, although the thread's own descriptor is.
         if self.has_signal_for_signalfd(call) {
             self.count_poll(call.thread);
             return Action::Execute;
@@ -142,8 +122,8 @@ impl Supervisor {
     /// Handles `socket`, `bind` and `connect` on a machine without a simulated network.
     ///
     /// Unix sockets work like pipes. Internet sockets have timers in the kernel, so their use is noted as not
-    /// simulated; merely creating one is not. If the program is not *isolated* in Linux namespaces of its
-    /// own, they could reach a real network, and are refused.
+    /// simulated; merely creating one is not. Without namespaces they could reach a real network, and are
+    /// refused.
     pub(super) fn use_socket(&mut self, call: &Call) -> Action {
         let family = match call.number {
             Sysno::socket => call.arguments[0] as u16,
@@ -164,14 +144,12 @@ impl Supervisor {
         }
     }
 
-    /// Executes an `ioctl`, and notes it as not simulated unless it is in the generic group.
     pub(super) fn ioctl(&mut self, call: &Call) -> Action {
         let request = call.arguments[1] as u32;
         if (request >> 8) as u8 == GENERIC_IOCTL_GROUP {
             Action::Execute
         } else if request == libc::FS_IOC_SETFLAGS as u32 {
-            // One of the flags makes a file synchronous, which the simulated disk does not model. To lose no
-            // durable data, later power losses discard nothing.
+            // One of the flags makes a file synchronous, which the simulated disk does not model.
             self.allow_unmodelled_sync(call)
         } else {
             self.allow_unsimulated(&format!("ioctl {request:#x}"))

@@ -15,7 +15,6 @@ use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
-    /// Begins to connect a stream socket to the machine for which `peer` stands.
     pub(super) fn connect_to_remote(&mut self, socket: File, peer: Name) -> io::Result<Action> {
         self.get_network().connect(&socket, peer)?;
         self.capture_segments();

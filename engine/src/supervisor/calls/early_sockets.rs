@@ -56,7 +56,6 @@ impl Supervisor {
         network.bind(socket, address).map(|()| Action::Return(0))
     }
 
-    /// Connects a datagram socket, or a stream socket to this machine or to another.
     fn connect(&mut self, socket: File, address: SocketAddrV4) -> io::Result<Action> {
         let network = self.get_network();
         let is_remote = network.is_remote(*address.ip());

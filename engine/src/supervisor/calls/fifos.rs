@@ -18,7 +18,6 @@ use crate::supervisor::thread::{Call, Event, State};
 use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
-    /// Handles `mknod` and `mknodat`.
     pub(super) fn create_node(&mut self, call: &Call) -> Action {
         let mode = call.arguments[if call.number == Sysno::mknod { 1 } else { 2 }] as u32;
         if mode & libc::S_IFMT != libc::S_IFIFO {

@@ -1,8 +1,6 @@
 //! System calls that create, move and delete the names of files and folders.
 //!
-//! The kernel executes them on real files. Each handler gets the call at which a thread has stopped, has it
-//! executed (`execute` returns a negative errno on failure), and reports the change to the `Disk`. That is
-//! the node's own folders, with a *journal* of the changes that a power loss could undo:
+//! The kernel executes them on real files, and each handler reports the change to the disk's journal:
 //!
 //! ```text
 //! mkdir("data")               Change::Creation goes into the journal
@@ -41,7 +39,8 @@ impl Name {
     /// Returns the path by which the supervisor reaches the file.
     ///
     /// If the program's path goes through /proc/self, it means another file to the supervisor than to the
-    /// program. So callers check that the call really had its effect at the returned path.
+    /// program. So callers check that the call really had its effect at the returned path. `Tracee::locate`
+    /// translates such paths, but would thereby change what a power loss undoes in saved plans.
     pub fn read(self, call: &Call) -> PathBuf {
         let folder = match self.folder as i32 {
             libc::AT_FDCWD => format!("/proc/{}/cwd", call.thread.0),
@@ -66,7 +65,6 @@ impl Supervisor {
             Sysno::linkat => Name { folder: third, address: fourth },
             _ => Name::new(second),
         };
-        // The call is journalled as a creation only if the path is absent before it, and present afterwards.
         let path = self.locate(call, name).filter(|path| !exists(path));
         let is_folder = matches!(call.number, Sysno::mkdir | Sysno::mkdirat);
         let result =

@@ -53,7 +53,6 @@ impl Supervisor {
         split_time(self.clock.read(libc::CLOCK_REALTIME), TIMESPEC)
     }
 
-    /// Handles `stat`, `lstat`, `fstat`, `newfstatat` and `statx`.
     pub(super) fn read_status(&mut self, call: &Call) -> io::Result<Action> {
         let [first, second, third, fourth, fifth, _] = call.arguments;
         let (folder, path, flags, result) = match call.number {

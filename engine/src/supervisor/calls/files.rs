@@ -1,4 +1,4 @@
-//! Opening, mapping and locking files. The other calls are in `file_writes`, `file_names` and `file_syncs`.
+//! Opening, mapping and locking files.
 //!
 //! The kernel executes these calls on real files. The supervisor reports each change to the `Disk`, which
 //! keeps what a power loss could undo:
@@ -7,22 +7,6 @@
 //! open("log", O_CREAT)   Disk::track copies the file, and Disk::record notes its creation
 //! truncate(...)          Disk::note_resize adds the new length to the journal
 //! ```
-//!
-//! The *disk* is the node's own folders. Each change is also a *crash point*: the simulation may end the
-//! node's *turn*, its stretch of execution, there, to inject a fault between two steps of the program.
-//!
-//! Each handler gets a system call at which a thread has stopped, and returns an `Action`:
-//!
-//! ```text
-//! Execute   the kernel is still to execute the call, and its result is of no interest here
-//! Done      the handler has had it executed, by `self.execute`, which returns a negative errno on failure
-//! Return    the call returns this value
-//! Wait      the thread waits in virtual time
-//! ```
-//!
-//! `duplicate` gives the supervisor its own descriptor for a thread's open file. If that fails, the call is
-//! left to the kernel. `os::link_to` is a path to such a descriptor's file, and `identify` is a file's device
-//! and inode. `caveats` collects what the simulation does not cover, for the report.
 
 use std::fs::{self, File};
 use std::io;
@@ -65,8 +49,6 @@ impl Supervisor {
         let (metadata, link) = (file.metadata()?, os::link_to(&file));
         let path = fs::read_link(&link)?;
         if metadata.is_file() && self.disk.contains(&path) {
-            // The file is new if the path led nowhere before the call, and leads to the opened file
-            // afterwards.
             let is_new = before.is_err()
                 && given_path.metadata().is_ok_and(|new| identify(&new) == identify(&metadata));
             // A new file may have the inode of a deleted one, whose saved content must not be applied to it.
@@ -123,7 +105,8 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    /// Notes a change of a file, and ends the turn if the simulation is waiting for one.
+    /// Notes a change of a file. The simulation may end the turn there, to crash the node between two
+    /// changes.
     pub(super) fn note_crash_point(&mut self) {
         self.has_changed_file = true;
         self.streams.must_end_turn |= self.stop_at_file_change;
@@ -167,7 +150,6 @@ impl Supervisor {
         Ok(result)
     }
 
-    /// Notes an attempt to write outside the node's own folders, which the report lists.
     fn note_outside_file(&mut self, path: &Path) {
         let name = path.to_string_lossy();
         // Python's bytecode cache and the JVM's counters hold none of the program's state.

@@ -1,13 +1,8 @@
-//! Emulates futexes, on which locks and condition variables are built.
-//!
-//! The *supervisor* traces a simulated program, and stops each thread at its system calls. It handles futexes
-//! itself, so no thread waits for one in the kernel. A futex is a 32-bit *word* in the program's memory.
+//! Emulates futexes, so that no thread waits for one in the kernel.
 //!
 //! `FUTEX_WAIT` leaves its thread stopped, with a deadline in virtual time. `FUTEX_WAKE` finishes the calls
 //! of the threads that have waited longest for that word, so the order is the same in each run. A waiter must
 //! tolerate spurious wake-ups, so the rarer operations, such as a requeue, simply wake all waiters.
-//!
-//! The result is an `Action`: the call returns a number, fails with an `errno`, or waits for an event.
 
 use std::io;
 
@@ -35,7 +30,6 @@ impl Supervisor {
                 self.wake_futex(call, second_address, u32::MAX);
                 u32::MAX
             }
-            // The kernel executes the remaining operations, and the report names them as not simulated.
             _ => return Ok(self.allow_unsimulated("futex with priority inheritance")),
         };
         let woken = self.wake_futex(call, address, limit);
@@ -50,7 +44,6 @@ impl Supervisor {
         Ok(Action::Return(woken))
     }
 
-    /// Lets the thread wait, unless the word no longer has the value that the thread expects.
     fn wait_for_futex(&self, call: &Call) -> Action {
         let [address, flags, value, timeout, ..] = call.arguments;
         let (flags, value) = (flags as i32, value as u32);
@@ -115,7 +108,6 @@ impl Supervisor {
     }
 }
 
-/// Ends a thread's wait, and lets its system call return 0.
 fn wake(thread: &mut Thread) {
     if let State::Waiting(wait) = std::mem::take(&mut thread.state) {
         wait.call.finish(0);

@@ -1,7 +1,6 @@
 //! Entropy, and the properties of the host, which must not differ between runs or computers.
 //!
 //! `getrandom` returns bytes from the seed, and every program sees four cores and 4 GiB of memory.
-//! `dispatch_hiding_host` also passes calls to the modules that hide the host's /proc and its file times.
 
 use std::collections::HashMap;
 use std::io;

@@ -1,7 +1,6 @@
 //! Handles the system calls at which the seccomp filter stops a thread.
 //!
-//! `handle_call` is the entry point. `dispatch` lists all calls that are simulated, and passes each to a
-//! submodule, which decides on an `Action`:
+//! `dispatch` lists all calls that are simulated, and passes each to a handler, which decides on an `Action`:
 //!
 //! ```text
 //! clock_gettime              Return(0), after writing the virtual time
@@ -13,12 +12,29 @@
 //! A simulated call never blocks in the kernel, so the supervisor knows when all threads wait. An unknown
 //! call goes to the kernel, and is noted in `caveats`, because the run may then not repeat.
 //!
-//! The *supervisor* traces a program with ptrace, and runs one of its threads (a `Tracee`) at a time, in
-//! virtual time. Its `network` is set only if the program is a real server, whose TCP and UDP sockets are
-//! simulated too.
+//! A call with an invalid descriptor also goes to the kernel, which reports the error. For a blocking call,
+//! `apply` stores a `Wait` in the thread, and other threads run. When the scheduler next chooses the thread,
+//! it calls `end_wait`. That completes the call, or stores the wait again.
 //!
-//! A blocking call takes three steps. `apply` stores a `Wait` in the thread, and other threads run. When the
-//! scheduler next chooses the thread, it calls `end_wait`. That completes the call, or stores the wait again.
+//! ```text
+//! time, timers, wall_clock     clocks and sleeps; timers; the effect of a clock jump on both
+//! futex, signals               waits for other threads and processes
+//! descriptors                  read, write and poll
+//! transfers                    reads and writes that wait more than once
+//! copies, batches, fifos       sendfile and splice; sendmmsg and recvmmsg; named pipes
+//! files                        opening, mapping and locking files
+//! file_writes, file_names      changes of a file's content, and of its names
+//! file_syncs, disk_errors      fsync and its relatives; the writes and syncs that fail
+//! host, file_status            entropy, cores and memory; stat, and the times of files
+//! proc_files, proc_text        the replacements for files of /proc and /sys
+//! sockets                      the entry point for a server's sockets
+//! tcp, udp, socket_options     their creation, addresses and options
+//! connections, reconnection    TCP to another machine
+//! local_tcp, refusals          TCP within the machine
+//! early_sockets                sockets for plans before the rule `has_linux_calls`
+//! early_connections            connections for plans before the rule `has_tcp_states`
+//! log                          a log of the calls, for debugging
+//! ```
 
 mod batches;
 mod connections;
@@ -63,7 +79,6 @@ use super::tracee::{Stop, Tracee};
 /// The most bytes that one simulated call reads or writes.
 const MAX_TRANSFER: usize = 1 << 26;
 
-/// The supervisor's decision about a system call.
 enum Action {
     /// The kernel executes it now. It cannot block, as long as no other thread runs first.
     Execute,
@@ -191,9 +206,7 @@ impl Supervisor {
             Action::Return(result) => call.finish(result),
             Action::Fail(errno) => call.finish(-i64::from(errno)),
             Action::Wait(event, deadline) => {
-                // A thread that polls in a loop would keep virtual time from passing. So its polls and calls
-                // are counted, and it is stalled as the counts grow. A very short wait is a form of polling.
-                // Only a longer one shows that there is no busy loop, and resets the counts.
+                // A very short wait is a form of polling. Only a longer one shows that there is no busy loop.
                 if deadline < self.clock.after(MILLISECOND / 2) {
                     self.count_poll(call.thread);
                 } else {
@@ -208,21 +221,8 @@ impl Supervisor {
     }
 
     /// Continues a call whose file is ready, whose deadline has passed, or that may have been interrupted.
-    ///
-    /// ```text
-    /// event         the call waits for
-    /// Transfer      a pipe or socket to be ready for the first or the next bytes of a read or write
-    /// Writer        another thread to open a named pipe
-    /// Space         room in a pipe for the rest of a large write
-    /// Sync          the deadline, at which a simulated fsync ends
-    /// Retry         a process to end, or the deadline; the thread is set up to repeat the call
-    /// Descriptors   one of these files to be ready; they are the supervisor's duplicates
-    /// Futex         a wake-up by another thread
-    /// Nothing       only the deadline or a signal, as in a sleep
-    /// ```
     pub(super) fn end_wait(&mut self, wait: Wait) -> io::Result<()> {
-        // A `signalfd` shows the signals of the process that polls it, so the supervisor's duplicate is not
-        // ready. The thread must execute the call itself.
+        // The supervisor's duplicate of a `signalfd` is never ready, so the thread executes the call itself.
         let can_read_signal =
             matches!(&wait.event, Event::Transfer { file, .. } if self.has_signal_to_read(&wait.call, file));
         if can_read_signal || self.has_signal_for_signalfd(&wait.call) {
@@ -281,7 +281,8 @@ impl Supervisor {
         self.apply(call, action)
     }
 
-    /// Lets the kernel execute a call, which may have been changed, and returns its result.
+    /// Lets the kernel execute a call, which may have been changed. Returns its result, or a negative
+    /// `errno`.
     fn execute(&mut self, call: &Call) -> io::Result<i64> {
         call.load();
         call.thread.resume_to_call_boundary();

@@ -7,17 +7,6 @@
 //! 2. `is_interrupted` reads B's pending, blocked and ignored signals from /proc.
 //! 3. If one of them would end a real wait, B's call returns EINTR, and the kernel runs its handler.
 //!    Otherwise B goes on waiting.
-//!
-//! The *supervisor* is the process that traces the program. A handler here gets a `Call`, a system call at
-//! which a thread (a `Tracee`) has stopped. It may let the kernel run the call at once (`execute`), and
-//! returns an `Action`:
-//!
-//! ```text
-//! Execute                 the kernel is yet to run the call
-//! Done                    the kernel has run it
-//! Return(value)           the call returns this value
-//! Wait(event, deadline)   the thread waits for the event, the deadline in virtual time, or a signal
-//! ```
 
 use std::fs::{self, File};
 use std::io;
@@ -39,7 +28,6 @@ const IGNORED_BY_DEFAULT: u64 =
 /// The result with which a call asks the kernel to restart it, or to fail it with `EINTR`.
 const ERESTARTSYS: i64 = 512;
 
-/// Returns a signal's bit in a set of signals.
 const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
@@ -55,8 +43,6 @@ impl Supervisor {
             _ => (None, second as i32),
         };
         self.execute(call)?;
-        // After SIGKILL, wait until the killed processes have ended. The effect of SIGSTOP is not simulated,
-        // so it is noted as a caveat for the report.
         match signal {
             libc::SIGKILL => self.reap_killed()?,
             libc::SIGSTOP if self.rules.has_linux_calls => {
@@ -112,7 +98,6 @@ impl Supervisor {
         Ok(Action::Done)
     }
 
-    /// Handles `signalfd`. It notes the set of signals, for `has_signal_for_signalfd`.
     pub(super) fn create_signalfd(&mut self, call: &Call) -> Action {
         let mask = call.thread.read_words(call.arguments[1]).unwrap_or([0])[0] as u64;
         let process = self.threads[call.thread].process;
@@ -135,12 +120,8 @@ impl Supervisor {
         mask != 0 && read_pending(&call.thread.read_proc("status")) & mask != 0
     }
 
-    /// Returns whether a call of the `poll` family would find a signal in a `signalfd`. The thread's
-    /// `signalfd_mask` has the signals for which it has created one.
-    ///
-    /// The supervisor normally finds out whether a descriptor is ready by polling a duplicate of it. But a
-    /// `signalfd` shows the signals of the process that polls it, so the duplicate is not ready. If this
-    /// returns true, the caller therefore lets the thread itself execute the call.
+    /// Returns whether a call of the `poll` family would find a signal in a `signalfd`. The supervisor's
+    /// duplicate would not show that, so the thread itself must then execute the call.
     pub(super) fn has_signal_for_signalfd(&mut self, call: &Call) -> bool {
         use Sysno::*;
         let is_epoll = matches!(call.number, epoll_wait | epoll_pwait | epoll_pwait2);
@@ -169,9 +150,7 @@ impl Supervisor {
         files.any(|file| self.has_signal_to_read(call, &file))
     }
 
-    /// Handles `pause`, `rt_sigsuspend` and `rt_sigtimedwait`.
     pub(super) fn wait_for_signal(&self, call: &Call) -> Action {
-        // `timeout` is an address. The null pointer 0 means no time limit.
         let timeout = if call.number == Sysno::rt_sigtimedwait { call.arguments[2] } else { 0 };
         Action::Wait(Event::Nothing, self.clock.after(read_time(call.thread, timeout, TIMESPEC)))
     }
@@ -182,8 +161,6 @@ impl Supervisor {
         let index = if is_waitid { 3 } else { 2 }; // of the argument `options`
         let (options, no_hang) = (call.arguments[index], libc::WNOHANG as u64);
         if options & no_hang != 0 {
-            // The program's own call does not block. Repeated polls are delayed, so that virtual time passes
-            // in a loop of them.
             self.count_poll(call.thread);
             return Ok(Action::Execute);
         }
@@ -197,7 +174,6 @@ impl Supervisor {
         if result != 0 || (is_waitid && call.thread.read_u32(attempt.arguments[2]) != Some(0)) {
             return Ok(Action::Return(result));
         }
-        // No child was found. Make the thread repeat the original call once a process has ended.
         call.rewind();
         Ok(Action::Wait(Event::Retry, NEVER))
     }
@@ -229,7 +205,6 @@ fn read_signals(status: &str, field: &str) -> u64 {
     digits.and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok()).unwrap_or(0)
 }
 
-/// Returns the signals that are pending for the thread itself, or for its whole process.
 fn read_pending(status: &str) -> u64 {
     read_signals(status, "SigPnd:") | read_signals(status, "ShdPnd:")
 }
@@ -238,8 +213,7 @@ fn read_pending(status: &str) -> u64 {
 fn read_interrupting(call: &Call) -> (u64, u64) {
     let status = call.thread.read_proc("status");
     let signals = |field| read_signals(&status, field);
-    // `SigIgn` has the signals that are set to be ignored, `SigCgt` those with a handler, and `SigBlk` the
-    // blocked ones. A signal ends the wait if the call awaits it, or if it is neither blocked nor ignored.
+    // `SigCgt` has the signals with a handler.
     let ignored = signals("SigIgn:") | (IGNORED_BY_DEFAULT & !signals("SigCgt:"));
     let (awaited, blocked) = match read_own_mask(call) {
         Some(mask) if call.number == Sysno::rt_sigtimedwait => (mask, signals("SigBlk:")),

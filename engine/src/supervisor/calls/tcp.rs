@@ -29,7 +29,6 @@ use crate::supervisor::thread::Call;
 use crate::supervisor::{Supervisor, os};
 
 impl Supervisor {
-    /// Handles `socket` for IPv4 and IPv6.
     pub(super) fn create_internet_socket(&mut self, call: &Call) -> io::Result<Action> {
         let [family, kind, protocol, ..] = call.arguments.map(|argument| argument as i32);
         if family == libc::AF_INET6 && internet::create(family, libc::SOCK_DGRAM, 0).is_err() {

@@ -1,16 +1,10 @@
 //! Reads of clocks, and sleeps, in virtual time.
 //!
-//! A read returns the virtual clock. A sleep leaves the thread stopped until a deadline, to which the clock
-//! jumps when no thread has work. As on Linux, a sleep lasts a little longer than requested: `nanosleep` for
-//! 1 ms takes 1.05 ms.
+//! A sleep leaves the thread stopped until a deadline. As on Linux, it lasts a little longer than requested:
+//! `nanosleep` for 1 ms takes 1.05 ms.
 //!
-//! A loop that watches the clock always has work, so it would keep the clock from jumping. Each read
-//! therefore counts as a *poll* (`count_poll`), and a thread that polls often is paused for longer and
-//! longer.
-//!
-//! The `Supervisor` stops each traced thread (`Tracee`) at its system calls, and the methods here return the
-//! `Action` for one: a result, an error, a wait, or execution by the kernel. Times are in nanoseconds.
-//! Writing a result to a null pointer does nothing, so optional results need no test.
+//! A loop that watches the clock always has work, so it would keep the clock from jumping ahead. Each read
+//! therefore counts as a poll (`count_poll`).
 
 use syscalls::Sysno;
 
@@ -161,7 +155,7 @@ impl Supervisor {
         Action::Wait(Event::Nothing, deadline.saturating_add(slack))
     }
 
-    /// Returns how much longer a sleep lasts that is shorter than the slack (a *back-off*).
+    /// Returns how much longer a back-off lasts, which is a sleep that is shorter than the slack.
     ///
     /// No program can keep time with such sleeps, so they are a way of polling: Go's runtime makes 50 of them
     /// after each wake-up. Stretching them leaves fewer to simulate. They stay short while the program has

@@ -3,10 +3,6 @@
 //! The kernel's timers run in real time, so none is ever armed. The supervisor keeps a `Timer` for each, and
 //! the scheduler calls `fire_timers`. After `alarm(2)`, for example, the supervisor itself sends SIGALRM when
 //! the virtual clock has advanced by 2 s.
-//!
-//! Each handler gets a `Call`, the system call at which a traced thread (a `Tracee`) has stopped. It returns
-//! an `Action`: `Return` gives the thread this result, `Execute` lets the kernel run the call, and `Done`
-//! means that the kernel has already run it. Times are in virtual nanoseconds.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -91,7 +87,7 @@ impl Timer {
 }
 
 impl Supervisor {
-    /// Fires the timers that are due, and returns the next deadline.
+    /// Returns the next deadline.
     pub(in crate::supervisor) fn fire_timers(&mut self) -> Time {
         let now = self.clock.now();
         let mut has_signalled = false;
@@ -100,7 +96,6 @@ impl Supervisor {
             has_signalled |= !matches!(timer.notification, Notification::Counter(_));
         }
         if has_signalled {
-            // A signal may now be pending for any thread.
             self.expect_signal(None);
         }
         self.timers.iter().map(|timer| timer.deadline).min().unwrap_or(NEVER)
@@ -116,7 +111,6 @@ impl Supervisor {
         }
     }
 
-    /// Handles `timerfd_create` and `timer_create`.
     pub(super) fn create_timer(&mut self, call: &Call) -> io::Result<Action> {
         let [clock, event, id_address, ..] = call.arguments;
         if call.number == Sysno::timerfd_create {
@@ -168,7 +162,6 @@ impl Supervisor {
         }
     }
 
-    /// Sets, reads or deletes a POSIX timer or a `timerfd`.
     pub(super) fn use_timer(&mut self, call: &Call) -> Action {
         let [id, second, new, old, ..] = call.arguments;
         let name = match call.number {
@@ -197,7 +190,6 @@ impl Supervisor {
     /// Writes a timer's setting to the address `old`, and takes the one at `new`. Either may be null.
     fn swap_setting(&mut self, call: &Call, index: usize, new: u64, old: u64, flags: i32) -> Action {
         let timer = &mut self.timers[index];
-        // `setitimer` takes seconds and microseconds, and the other calls seconds and nanoseconds.
         let unit = if timer.name == Name::Alarm { TIMEVAL } else { TIMESPEC };
         let previous = [timer.interval, timer.time_left(self.clock.now())].map(|time| split_time(time, unit));
         if new != 0 {

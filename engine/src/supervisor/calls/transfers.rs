@@ -32,7 +32,6 @@ pub(super) const PART_SIZE: usize = 1 << 18;
 const RETRY_INTERVAL: Time = 5 * MILLISECOND;
 
 impl Supervisor {
-    /// Handles `read`, `accept` and the like.
     pub(super) fn read_in_parts(&mut self, call: &Call, file: File) -> io::Result<Action> {
         if let Some(action) = self.check_tcp_read(call, &file) {
             return Ok(action);

@@ -95,7 +95,6 @@ impl Content {
         }
     }
 
-    /// Replaces the content of a file by this one.
     pub fn write(&self, file: &File) -> io::Result<()> {
         file.set_len(0)?;
         file.set_len(self.length)?;

@@ -1,7 +1,7 @@
 //! What Linux does after a sync has failed to write a file's blocks.
 //!
 //! ```text
-//! write(f, "new"); fsync(f)   EIO: the blocks are now *failed*; see `versions`
+//! write(f, "new"); fsync(f)   EIO: the blocks are now in `Versions::failed`
 //! fsync(f)                    succeeds, and writes nothing
 //! fsync(g)                    EIO, once, for each other descriptor that was open at the failure
 //! read(f)                     "new"
@@ -43,7 +43,6 @@ impl Disk {
         self.files.contains_key(&identify(metadata)) && !self.write_through.contains(&identify(metadata))
     }
 
-    /// Returns whether a program can write to the file through a mapping.
     pub fn has_writable_mapping(&self, metadata: &Metadata) -> bool {
         self.files.get(&identify(metadata)).is_some_and(|versions| versions.borrow().has_writable_mapping)
     }

@@ -5,15 +5,15 @@
 //!
 //! The program works on real files, and `Disk` keeps enough to take its changes back:
 //!
-//! * Creations, renames and changes of length wait in one ordered *journal*. A sync commits all entries that
+//! * Creations, renames and changes of length wait in one ordered journal. A sync commits all entries that
 //!   came before it.
-//! * For each file that is written, `versions` has the durable content, as a copy made by `content`.
+//! * For each file that is written, it has a copy of the durable content.
 //!
 //! `lose_power` keeps a prefix of the journal, and undoes the rest. It keeps unsynced data only if it keeps
 //! the whole journal. Where the model is not exact, it keeps more than ext4 or XFS might, and never less, so
 //! it can miss a bug but does not invent one.
 //!
-//! The supervisor, which intercepts the program's system calls, drives `Disk`. For the example:
+//! For the example, the handlers of system calls do this:
 //!
 //! ```text
 //! system call        methods of Disk
@@ -23,9 +23,13 @@
 //! fsync, if any      begin_sync takes snapshots; end_sync, some simulated time later, commits them
 //! ```
 //!
-//! A *snapshot* is a file's content at one moment. To *commit* a snapshot or an entry of the journal is to
-//! make it durable. A file is *followed* if it is in `Disk::files`, and *write-through* if it loses no data
-//! because the model cannot follow its changes. `failed_syncs` has the effects of the fault `disk-error`.
+//! * `versions`: the durable content of one file, and the snapshots of its syncs.
+//! * `content`: a copy of a file's blocks, and torn writes.
+//! * `power_loss`: takes changes back.
+//! * `failed_syncs`: the effects of the fault `disk-error`.
+//!
+//! A file is *followed* if it is in `Disk::files`, and *write-through* if it loses no data because the model
+//! cannot follow its changes.
 
 mod content;
 mod failed_syncs;
@@ -212,7 +216,6 @@ impl Disk {
         !self.journal.is_empty() || files.any(|(_, versions)| versions.borrow().has_unsynced_write())
     }
 
-    /// Adds a change of a file's length to the journal.
     pub fn note_resize(&mut self, path: &Path, metadata: &Metadata) {
         let scope = if self.rules.syncs_ranges { Scope::Length } else { Scope::Layout };
         self.record_resize(path, metadata, scope);
@@ -256,7 +259,6 @@ impl Disk {
         Some(Change::Rename { from, to, replaced })
     }
 
-    /// Appends a change to the journal.
     pub fn record(&mut self, change: Change) {
         if !self.rules.journals_names {
             return self.commit_journal();

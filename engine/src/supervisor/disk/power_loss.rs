@@ -1,8 +1,7 @@
 //! Simulates a power loss, by taking back a part of the changes to real files that are not durable yet.
 //!
-//! The disk's *journal* lists the unsynced creations, renames and changes of length, in order. A power loss
-//! keeps a prefix of it, undoes the rest, and returns each file to its durable content. Suppose that a
-//! program has written `state.new` and renamed it to `state`, without a sync:
+//! A power loss keeps a prefix of the journal, undoes the rest, and returns each file to its durable content.
+//! Suppose that a program has written `state.new` and renamed it to `state`, without a sync:
 //!
 //! ```text
 //! kept entries        afterwards
@@ -151,8 +150,7 @@ pub fn replace_content(file: &File, metadata: &Metadata, content: &Content) -> i
 
 /// Keeps none, all or a part of a file's unsynced data.
 ///
-/// A write is *torn* if only its part before some block boundary survives. Few writes are large enough for
-/// that. So where `tear` finds such a boundary, the torn content is chosen two times in three.
+/// Few writes are large enough to be torn. So if this one is, the torn content is chosen two times in three.
 fn draw_survivor(durable: &Rc<Content>, present: &Rc<Content>, random: &mut Random) -> Rc<Content> {
     match durable.tear(present, random) {
         Some(torn) if !random.one_in(3) => Rc::new(torn),

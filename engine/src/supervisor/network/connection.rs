@@ -39,7 +39,6 @@ pub struct Failure {
 pub struct Connection {
     pub socket: File,
     peer: Name,
-    /// The number of bytes of filler.
     filler: usize,
     pub is_connecting: bool,
     /// Whether the program has yet to get the result of its `connect`.
@@ -173,7 +172,6 @@ impl Connection {
         !self.has_sent_close && self.count_unacknowledged() > self.send_buffer / 3 * 2
     }
 
-    /// Returns how many bytes a write can take now.
     fn count_space(&self) -> usize {
         if self.is_connecting { 0 } else { self.send_buffer.saturating_sub(self.count_unacknowledged()) }
     }
@@ -226,7 +224,6 @@ impl Connection {
         self.remove_filler(0);
     }
 
-    /// Ends the connection with an error.
     pub fn abort(&mut self, errno: i32) {
         self.error.get_or_insert(errno);
         // The error must not wait until the program reads. So data that does not fit now is lost.

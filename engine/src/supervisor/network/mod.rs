@@ -21,6 +21,12 @@
 //! write       `Connection::send` DATA ->      `receive`, `flush`   can read
 //! close       `collect_closes`   CLOSE ->     `receive`, `flush`   reads the end of the stream
 //! ```
+//!
+//! * `names`: the Unix sockets, whose names encode addresses.
+//! * `sockets`: the table of the program's TCP sockets, with their addresses and options.
+//! * `connection`: the buffers and the state of one connection to another machine.
+//! * `segments`: the format of segments and notices.
+//! * `internet`: the kernel's own sockets, for UDP and for checking options.
 
 pub mod connection;
 pub mod internet;
@@ -154,7 +160,6 @@ impl Network {
         segments::append(&mut self.output, kind, peer, data);
     }
 
-    /// Handles the segments of other machines, and the notices of the transport.
     pub fn receive(&mut self, input: &[u8]) -> io::Result<()> {
         for (segment_kind, peer, data) in segments::decode(input) {
             match (segment_kind, self.connections.get_mut(&peer)) {

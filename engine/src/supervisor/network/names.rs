@@ -7,11 +7,8 @@
 //! AF_UNIX (2 bytes) | 0 | TAG | own port (2) | own host (4) | peer's port (2) | peer's host (4)
 //! ```
 //!
-//! The 0 makes the name abstract, which means that it is no file.
-//!
-//! The *supervisor* is the process that traces the simulated program, and carries its traffic to other
-//! simulated machines. For each connection to such a machine, it has a socket that stands for the remote end.
-//! Suppose that the program connects from 10.0.0.1:4000 to 10.0.0.2:5432:
+//! The 0 makes the name abstract. For each connection to another machine, the supervisor has a socket that
+//! stands for the remote end. Suppose that the program connects from 10.0.0.1:4000 to 10.0.0.2:5432:
 //!
 //! ```text
 //! socket             own              peer
@@ -33,7 +30,6 @@ pub const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_in>();
 const TAG: u8 = 0xd5;
 const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
-/// The content of a socket's name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name {
     pub own: SocketAddrV4,

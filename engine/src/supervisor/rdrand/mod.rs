@@ -7,6 +7,8 @@
 //! 48 0f c7 f0   rdrand rax
 //! 48 0f ff f0   ud0, which raises SIGILL; the supervisor then sets rax
 //! ```
+//!
+//! `lengths` decodes the lengths of instructions for `search`.
 
 mod lengths;
 mod search;
