@@ -22,7 +22,7 @@
 //! * `disk`: keeps what would survive a power loss.
 //! * `inodes`, `rdrand`: make the times of files and the processor's random numbers deterministic.
 //! * `rules`: the behaviours that differ between revisions of plans.
-//! * `tracee`, `os`: wrap the kernel's interfaces.
+//! * `tracee`, `maps`, `os`: wrap the kernel's interfaces.
 //!
 //! A *stop* is a point at which a thread returns control to the supervisor, usually a trapped call. A
 //! *stalled* thread is not scheduled for some virtual time.
@@ -36,6 +36,7 @@ mod filter;
 mod inodes;
 pub mod isolation;
 mod launch;
+mod maps;
 mod network;
 mod os;
 mod processes;

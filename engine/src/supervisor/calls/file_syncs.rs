@@ -22,6 +22,7 @@ use super::Action;
 use super::file_writes::get_offset;
 use crate::supervisor::clock::{MILLISECOND, Time};
 use crate::supervisor::disk::{ALL_BYTES, PendingSync};
+use crate::supervisor::maps::Mapping;
 use crate::supervisor::thread::{Call, Event};
 use crate::supervisor::{Supervisor, os};
 
@@ -141,19 +142,16 @@ impl Supervisor {
     fn list_mapped_ranges(&self, call: &Call) -> Ranges {
         let [address, length, ..] = call.arguments;
         let parse = |line: &str| -> Option<(u64, Range<u64>)> {
-            let [addresses, permissions, offset, _device, inode] =
-                *line.split_whitespace().collect::<Vec<_>>().first_chunk()?;
-            let parse_hex = |text| u64::from_str_radix(text, 16).ok();
-            let (start, end) = addresses.split_once('-')?;
-            let (start, end, offset) = (parse_hex(start)?, parse_hex(end)?, parse_hex(offset)?);
+            let Mapping { addresses: Range { start, end }, permissions, offset, inode, .. } =
+                Mapping::parse(line)?;
             if address + length <= start || end <= address {
                 return None;
             }
             let bytes = offset + (address.max(start) - start)..offset + ((address + length).min(end) - start);
             if !self.rules.syncs_ranges {
-                return Some((inode.parse().ok()?, ALL_BYTES));
+                return Some((inode, ALL_BYTES));
             }
-            (permissions.ends_with('s') && length > 0).then_some((inode.parse().ok()?, bytes))
+            (permissions.ends_with('s') && length > 0).then_some((inode, bytes))
         };
         let mappings: Vec<_> = call.thread.read_proc("maps").lines().filter_map(parse).collect();
         let mut ranges = Ranges::new();

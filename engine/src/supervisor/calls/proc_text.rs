@@ -13,6 +13,7 @@ use std::path::Path;
 use super::host::{CORE_COUNT, MEMORY_BYTES};
 use crate::supervisor::Supervisor;
 use crate::supervisor::clock::{MILLISECOND, SECOND, Time};
+use crate::supervisor::maps::{Mapping, parse_device};
 use crate::supervisor::tracee::Tracee;
 
 /// The unit of CPU times in /proc.
@@ -130,22 +131,17 @@ impl Supervisor {
 
     /// Rewrites a line of /proc/PID/maps or smaps. It begins a mapping, or has one of its figures.
     fn rewrite_mapping(&mut self, line: &str) -> String {
-        match line.splitn(6, ' ').collect::<Vec<_>>()[..] {
-            [range, access, offset, device, inode, path] if !range.ends_with(':') => {
-                let Some((real, inode)) = parse_device(device, 16).zip(inode.parse().ok()) else {
-                    return line.to_owned();
-                };
-                let (device, inode) = self.inodes.renumber(real, inode);
-                if device == real {
-                    return line.to_owned();
-                }
-                let (major, minor) = (libc::major(device), libc::minor(device));
-                let head = format!("{range} {access} {offset} {major:02x}:{minor:02x} {inode}");
-                format!("{head:72} {}", path.trim_start())
+        if let Some(mapping) = Mapping::parse(line) {
+            let (device, inode) = self.inodes.renumber(mapping.device, mapping.inode);
+            if device != mapping.device {
+                return Mapping { device, inode, ..mapping }.to_string();
             }
-            [name, ..] if line.ends_with(" kB") && !name.ends_with("Size:") => format!("{name:16}{:8} kB", 0),
-            _ => line.to_owned(),
+        } else if let Some((name, _)) = line.split_once(' ') {
+            if line.ends_with(" kB") && !name.ends_with("Size:") {
+                return format!("{name:16}{:8} kB", 0);
+            }
         }
+        line.to_owned()
     }
 
     /// Rewrites /proc/PID/mountinfo, in which each line begins with two ids of mounts and a device.
@@ -180,11 +176,6 @@ fn omit_transient_mounts(text: &str, column: usize) -> String {
     };
     let lines: Vec<&str> = text.lines().collect();
     (0..lines.len()).filter(is_kept).map(|index| format!("{}\n", lines[index])).collect()
-}
-
-fn parse_device(text: &str, radix: u32) -> Option<u64> {
-    let (major, minor) = text.split_once(':')?;
-    Some(libc::makedev(u32::from_str_radix(major, radix).ok()?, u32::from_str_radix(minor, radix).ok()?))
 }
 
 fn map_lines(text: &str, mut rewrite: impl FnMut(&str) -> String) -> String {

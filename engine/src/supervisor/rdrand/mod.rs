@@ -17,6 +17,7 @@ use std::fs::File;
 use std::os::unix::fs::MetadataExt;
 
 use super::Supervisor;
+use super::maps::Mapping;
 use super::tracee::Tracee;
 pub use search::share_code_searches;
 
@@ -41,21 +42,15 @@ pub fn patch_mapping(thread: Tracee, file: &File, address: u64, size: u64, offse
 
 /// Patches what the kernel has mapped at `exec`: the program and its dynamic loader.
 pub fn patch_new_image(thread: Tracee) {
-    let patch = |line: &str| -> Option<()> {
-        let [range, "r-xp", offset, _device, inode, path] = line.splitn(6, ' ').collect::<Vec<_>>()[..]
-        else {
-            return None;
-        };
-        let (start, end) = range.split_once('-')?;
-        let [start, end, offset] = [start, end, offset].map(|text| u64::from_str_radix(text, 16).ok());
-        let file = File::open(Some(path.trim_start()).filter(|path| path.starts_with('/'))?).ok()?;
-        if file.metadata().ok()?.ino().to_string() == inode {
-            patch_mapping(thread, &file, start?, end? - start?, offset?);
+    for mapping in thread.read_proc("maps").lines().filter_map(Mapping::parse) {
+        if mapping.permissions != "r-xp" || !mapping.path.starts_with('/') {
+            continue;
         }
-        Some(())
-    };
-    for line in thread.read_proc("maps").lines() {
-        patch(line);
+        let Ok(file) = File::open(mapping.path) else { continue };
+        if file.metadata().is_ok_and(|found| found.ino() == mapping.inode) {
+            let addresses = mapping.addresses;
+            patch_mapping(thread, &file, addresses.start, addresses.end - addresses.start, mapping.offset);
+        }
     }
 }
 
