@@ -20,7 +20,6 @@ mod util;
 
 use pyo3::prelude::*;
 
-/// Initialises the module when Python imports it.
 #[pymodule]
 fn _engine(module: &Bound<'_, PyModule>) -> PyResult<()> {
     util::memory::limit_arenas();

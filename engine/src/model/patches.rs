@@ -1,8 +1,6 @@
 //! The effects of steps, compiled to bit edits for one layout.
 //!
-//! An *outcome* is the effect of a step on the slots of a state: it writes constants, and then applies *blind
-//! updates*, which look up a slot's new value in a table. A *patch* is an outcome in the form that the search
-//! applies. All writes to one word become a single edit:
+//! A patch is an outcome in the form that the search applies. All writes to one word become a single edit:
 //!
 //! ```text
 //! layout    slot 0 has bits 0 and 1 of word 0, and slot 2 has bit 2
@@ -10,14 +8,8 @@
 //! edit      words[0] = words[0] & !0b111 | 0b101
 //! ```
 //!
-//! The patches must be compiled again whenever the field of a slot changes.
-//!
-//! A *slot* is one variable of a state, with a small integer as its value. The *layout* packs the slots into
-//! 64-bit words, and a slot's *field* is its place there: a word, a shift, and a mask of its width before
-//! shifting. A field widens when its slot gets more values. The owner then starts again with empty `Patches`.
-//!
-//! `edits_of` or `edit_dense` gives the writes of an outcome, and `updates_of` its blind updates, such as `x
-//! += 1`. These cannot be edits, because their result depends on the old value.
+//! Blind updates, such as `x += 1`, cannot be edits, because their result depends on the old value. Whenever
+//! the field of a slot changes, the owner must start again with empty `Patches`.
 
 use crate::model::layout::{Field, Layout};
 use crate::model::rules::{Outcome, RuleSet};
@@ -33,7 +25,6 @@ pub struct Edit {
     pub bits: u64,
 }
 
-/// The patches of all outcomes.
 #[derive(Default)]
 pub struct Patches {
     /// The edits of all outcomes, one outcome after the other.
@@ -56,10 +47,8 @@ struct Patch {
     halves: Halves,
 }
 
-/// Which halves of a state an outcome can change.
-///
-/// The store divides the words of a state into a left and a right half, and gives each distinct half an id. A
-/// half that an outcome cannot change keeps its id in the successor, which saves a lookup.
+/// Which halves of a state's binary tree an outcome can change. Any other half keeps its id in the successor,
+/// which saves a lookup in the store.
 #[derive(Clone, Copy, Default)]
 pub struct Halves {
     pub left: bool,
@@ -75,7 +64,6 @@ impl Patches {
     pub fn extend(&mut self, rules: &RuleSet, used: &[u32], layout: &Layout) {
         self.patches.resize(rules.outcomes.len(), Patch::default());
         let dense_words = if layout.words <= MAX_DENSE_WORDS { layout.words } else { 0 };
-        // Keeping all bits and setting none leaves a word unchanged.
         self.dense.resize(rules.outcomes.len() * dense_words, [u64::MAX, 0]);
         for &id in &used[self.compiled..] {
             let outcome = &rules.outcomes[id as usize];

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// beyond its capacity panics.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BitSet<Words = Vec<u64>> {
-    /// Member m is bit `m % 64` of word `m / 64`.
     pub words: Words,
 }
 

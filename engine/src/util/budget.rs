@@ -6,14 +6,13 @@
 //!
 //! * `Limits` holds the deadline and the memory limit, and does all comparisons with them.
 //! * `Poller` reads the clock on every call, but the memory only once per interval.
-//! * `Budget` calls a poller once per 16,384 small steps, and adds the check for Ctrl-C.
+//! * `Budget` calls a poller once per 16,384 small units of work, and adds the check for Ctrl-C.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use crate::util::memory::has_room;
 
-/// The limit or signal that stopped a computation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StopReason {
     Time,
@@ -32,7 +31,7 @@ impl StopReason {
     }
 }
 
-/// A deadline and a memory limit. `None` means unlimited.
+/// `None` means unlimited.
 #[derive(Clone, Copy, Default)]
 pub struct Limits {
     pub deadline: Option<Instant>,
@@ -41,24 +40,20 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Returns limits whose deadline is `timeout` from now.
     pub fn new(timeout: Option<Duration>, memory: Option<u64>) -> Limits {
         Limits { deadline: timeout.and_then(|timeout| Instant::now().checked_add(timeout)), memory }
     }
 
-    /// Returns whether the deadline has passed. Reads the clock only if there is a deadline.
     #[inline]
     pub fn is_expired(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
-    /// Fails unless `extra_bytes` more bytes fit within the memory limit.
     pub fn check_memory(&self, extra_bytes: u64) -> Result<(), StopReason> {
         if has_room(self.memory, extra_bytes) { Ok(()) } else { Err(StopReason::Memory) }
     }
 }
 
-/// Checks the deadline on every call, and memory at most once per interval.
 #[derive(Clone, Copy)]
 pub struct Poller {
     interval: Duration,
@@ -85,14 +80,13 @@ impl Poller {
     }
 }
 
-/// Small steps between two readings of the clock.
+/// Small units of work between two readings of the clock.
 const STEPS_PER_POLL: u64 = 1 << 14;
 /// Time between two checks of memory and signals.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Time that is always available to explain a violation once it has been detected.
 const GRACE_PERIOD: Duration = Duration::from_millis(500);
 
-/// Counts the steps of a computation, and periodically checks its limits and Ctrl-C.
 pub struct Budget<'a> {
     limits: Cell<Limits>,
     poller: Cell<Poller>,
@@ -119,17 +113,15 @@ impl<'a> Budget<'a> {
         }
     }
 
-    /// Returns a budget with the same memory limit and a deadline `seconds` from now.
     pub fn with_new_deadline(&self, seconds: f64) -> Budget<'a> {
         Budget::new(Some(seconds), self.memory_limit(), self.is_interrupted)
     }
 
-    /// Returns the limit on resident memory, in bytes.
     pub fn memory_limit(&self) -> Option<u64> {
         self.limits.get().memory
     }
 
-    /// Counts `steps` small steps, and polls when enough have accumulated.
+    /// Counts small units of work, and polls when enough have accumulated.
     #[inline]
     pub fn tick(&self, steps: u64) -> Result<(), StopReason> {
         match self.steps_until_poll.get().checked_sub(steps) {
@@ -157,7 +149,6 @@ impl<'a> Budget<'a> {
         if is_due? && (self.is_interrupted)() { Err(StopReason::Interrupted) } else { Ok(()) }
     }
 
-    /// Fails unless `extra_bytes` more bytes fit within the memory limit.
     pub fn check_memory(&self, extra_bytes: u64) -> Result<(), StopReason> {
         self.limits.get().check_memory(extra_bytes)
     }

@@ -16,14 +16,12 @@ pub trait FilteredGraph {
     /// The number of nodes; they are numbered `0..len`.
     fn len(&self) -> usize;
 
-    /// The outgoing edges of a node, before filtering.
     fn edges(&self, node: u32) -> Range<u32>;
 
     /// The target of an edge, or `None` if the edge is filtered out.
     fn target(&self, node: u32, edge: u32) -> Option<u32>;
 }
 
-/// The strongly connected components of a graph.
 pub struct Components {
     /// The component of each node, numbered from 1 in reverse topological order; 0 for a single-node
     /// component.
@@ -36,19 +34,16 @@ pub struct Components {
 struct Frame {
     node: u32,
     next_edge: u32,
-    /// The value of the clock when the node was entered.
     discovered: u32,
 }
 
 impl Components {
-    /// Computes the components. Only those with more than one node get a number. Fails if the `budget`, which
-    /// has the limits of the search, is used up.
+    /// Fails if the budget is used up.
     pub fn find(graph: &impl FilteredGraph, budget: &Budget) -> Result<Components, StopReason> {
         const UNVISITED: u32 = 0;
         let nodes = graph.len();
         let mut component_of = vec![0u32; nodes];
-        // For each node, the earliest discovery time that it is known to reach among the nodes on `stack`
-        // (its low-link).
+        // The low-link of each node.
         let mut low = vec![UNVISITED; nodes];
         let mut count = 0;
         let mut order = Vec::with_capacity(nodes);
@@ -90,8 +85,6 @@ impl Components {
                     continue;
                 }
                 path.pop();
-                // A node that reaches no earlier node on the stack is the root of a component, which consists
-                // of the nodes from it to the top of the stack.
                 if low[node as usize] == discovered {
                     let first = finish_component(node, &mut stack, &mut low, &mut component_of, &mut count);
                     order.extend(stack.drain(first..));

@@ -44,13 +44,11 @@ impl RowOffsets {
         self.starts[row as usize] as usize..self.starts[row as usize + 1] as usize
     }
 
-    /// Returns the start of each row, followed by the number of items.
     pub fn as_slice(&self) -> &[u32] {
         &self.starts
     }
 }
 
-/// Items grouped by row.
 #[derive(Default)]
 pub struct Csr<T> {
     offsets: RowOffsets,

@@ -1,15 +1,14 @@
 //! Directed graphs whose nodes are numbered from 0: topological orders, short cycles and shortest paths.
 //!
-//! The history checkers use these on graphs of "must come before". An order shows that all constraints can be
-//! met. A cycle shows that they cannot, and a short one is easier to read. With the edges 0 -> 1 -> 2 -> 3 ->
-//! 0 and 2 -> 1, `topological_order` returns `None`, and `find_short_cycle` returns `[1, 2]`.
+//! With the edges 0 -> 1 -> 2 -> 3 -> 0 and 2 -> 1, `topological_order` returns `None`, and
+//! `find_short_cycle` returns `[1, 2]`. The history checkers report such cycles, and a short one is easier to
+//! read.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::csr::Csr;
 
-/// Adjacency lists in compressed sparse row form.
 pub struct Digraph {
     successors: Csr<u32>,
 }
@@ -29,12 +28,11 @@ const UNVISITED: Visit = Visit { start: u32::MAX, parent: 0 };
 const MAX_EDGE_VISITS: usize = 20_000_000;
 
 impl Digraph {
-    /// Builds a graph with `nodes` nodes. Edges may repeat.
+    /// Edges may repeat.
     pub fn new(nodes: usize, edges: &[(u32, u32)]) -> Digraph {
         Digraph { successors: Csr::from_pairs(nodes, edges.iter().copied()) }
     }
 
-    /// Returns the number of nodes.
     pub fn len(&self) -> usize {
         self.successors.row_count()
     }
@@ -43,7 +41,7 @@ impl Digraph {
         self.successors.row(node)
     }
 
-    /// Returns a topological order, or `None` if there is a cycle.
+    /// Returns `None` if there is a cycle.
     pub fn topological_order(&self) -> Option<Vec<u32>> {
         let (order, _) = self.kahn_sort();
         (order.len() == self.len()).then_some(order)
@@ -237,7 +235,6 @@ impl Digraph {
     }
 }
 
-/// Returns the path from `start` to `end` by following `predecessor` backwards.
 fn backtrack(start: u32, end: u32, predecessor: impl Fn(u32) -> u32) -> Vec<u32> {
     let mut path = vec![end];
     let mut node = end;

@@ -5,10 +5,8 @@
 
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// A `HashMap` that uses `FxHasher`.
 pub type FastMap<K, V> = std::collections::HashMap<K, V, BuildHasherDefault<FxHasher>>;
 
-/// A `HashSet` that uses `FxHasher`.
 pub type FastSet<K> = std::collections::HashSet<K, BuildHasherDefault<FxHasher>>;
 
 /// The multiply-and-rotate hash of Firefox and rustc, with a final mixing step.
@@ -60,7 +58,6 @@ pub fn hash(key: u64) -> u64 {
     fold(folded ^ key.rotate_left(32), 0xD6E8_FEB8_6659_FD93)
 }
 
-/// Returns the XOR of the two halves of the 128-bit product.
 #[inline]
 fn fold(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);

@@ -1,8 +1,8 @@
 //! Memory use of the process, the limits that the system sets on it, and the handling of failed allocations.
 //!
 //! There are two kinds of limit. `--memory` limits resident memory, and only dscheck enforces it. `ulimit -v`
-//! and `ulimit -d` limit the *address space* that is mapped, which also counts thread stacks, malloc arenas
-//! and the unused capacity of vectors. Beyond those, an allocation fails.
+//! and `ulimit -d` limit the mapped address space, which also counts thread stacks, malloc arenas and the
+//! unused capacity of vectors. Beyond those, an allocation fails.
 //!
 //! A computation that runs out of memory should end as "undecided", and not crash. So:
 //!

@@ -10,8 +10,9 @@
 //! Anything after the last complete record is a torn write, and is truncated before the next record is
 //! appended.
 //!
-//! A record has no schema. The code that writes it also reads it: `record.serialize_number(&mut depth)`
-//! appends `depth` to a record that is being written, and assigns `depth` from one that is being read.
+//! A record has no schema. Each `serialize` method works in both directions, so that a format is described
+//! only once: `record.serialize_number(&mut depth)` appends `depth` to a record that is being written, and
+//! assigns `depth` from one that is being read.
 
 use std::fs::{File, OpenOptions};
 use std::hash::Hasher;
@@ -21,11 +22,9 @@ use std::path::Path;
 use crate::util::hashing::FxHasher;
 use crate::util::varint::{read_varint, write_varint};
 
-/// The size of a record's length and checksum.
 const HEADER_BYTES: usize = 16;
 
-/// A record that is being written or read. Each `serialize` method works in both directions, so that a format
-/// is described only once.
+/// A record that is being written or read.
 #[derive(Default)]
 pub struct Record {
     bytes: Vec<u8>,
@@ -63,7 +62,6 @@ impl Number for bool {
 }
 
 impl Record {
-    /// Writes or reads a number.
     #[inline]
     pub fn serialize_number<N: Number>(&mut self, number: &mut N) {
         match &mut self.read_position {
@@ -72,12 +70,10 @@ impl Record {
         }
     }
 
-    /// Writes or reads a list of numbers.
     pub fn serialize_numbers<N: Number>(&mut self, numbers: &mut Vec<N>) {
         self.serialize_list(numbers, |number, record| record.serialize_number(number));
     }
 
-    /// Writes or reads a byte string.
     pub fn serialize_bytes(&mut self, bytes: &mut Vec<u8>) {
         let mut len = bytes.len();
         self.serialize_number(&mut len);
@@ -90,7 +86,6 @@ impl Record {
         }
     }
 
-    /// Writes or reads a list, calling `serialize` on each item.
     pub fn serialize_list<T: Default + Clone>(
         &mut self,
         items: &mut Vec<T>,
@@ -135,8 +130,8 @@ impl RecordWriter {
     /// Returns a reader of the records up to the last one that `is_commit` accepts, and a writer that appends
     /// after that one. The file is unchanged until the first write, so the caller may still refuse it.
     ///
-    /// A checkpoint may consist of several records, the last of which is its *commit*. The records after the
-    /// last commit belong to a checkpoint that was not completed, so they are dropped even if intact.
+    /// A checkpoint may consist of several records, the last of which commits it. The records after the last
+    /// commit belong to a checkpoint that was not completed, so they are dropped even if intact.
     pub fn resume(
         path: &Path,
         is_commit: impl Fn(&mut Record) -> bool,
@@ -172,7 +167,6 @@ impl RecordWriter {
     }
 }
 
-/// A sequential reader of a record file.
 pub struct RecordReader {
     file: BufReader<File>,
     unread_bytes: u64,

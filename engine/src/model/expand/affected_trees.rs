@@ -1,28 +1,20 @@
 //! The decision trees that must be evaluated to check a step: step properties, and the refinement mapping.
 //!
-//! A state is a vector of *slots*, one for each variable or entry. For each method of the model, the engine
-//! learns a *tree* that branches on the slots that the method reads (*observes*). A step property is a
-//! condition on a transition, and the mapping computes the state of the abstract model that is refined.
-//!
 //! The mapping has several trees, each of which computes some variables of the abstract model. If one reads
 //! only `s1.log` and a step writes only `s2.log`, that tree has the same result after the step, and need not
-//! be evaluated again. So this module lists, for each *outcome* (the writes of a step), the trees of the
-//! mapping that read a slot that it writes.
+//! be evaluated again.
 
 use crate::model::rules::{RuleSet, TreeKind};
 
-/// The trees that check steps, and for each outcome the mapping trees that it affects.
 #[derive(Default)]
 pub struct AffectedTrees {
     /// For each outcome, the mapping trees that observe a slot that it writes.
     trees: Vec<Vec<u32>>,
     /// For each slot, the mapping trees that observe it, as of the last update.
     observers: Vec<Vec<u32>>,
-    /// All mapping trees.
     pub mappings: Vec<u32>,
-    /// All step properties.
     pub step_properties: Vec<u32>,
-    /// Whether Python runs a mapping or a step property on each state, without recording what it reads.
+    /// Whether a mapping or a step property is run directly.
     pub has_direct_checks: bool,
 }
 
@@ -48,7 +40,6 @@ impl AffectedTrees {
         }
         for outcome in &rules.outcomes[self.trees.len()..] {
             let written = outcome.writes.iter().map(|&(slot, _)| slot);
-            // A blind update, such as an increment, changes a slot without the step having read it.
             let updated = outcome.blind_updates.iter().map(|&id| rules.blind_updates[id as usize].slot);
             let affected =
                 written.chain(updated).filter_map(|slot| self.observers.get(slot as usize)).flatten();

@@ -1,29 +1,10 @@
 //! Direct results as a substitute for missing footprints.
 //!
-//! A *tracked* run of a Python method records a footprint: what it read and wrote. The footprint joins the
-//! method's decision tree, and applies to many states. A *direct* run does not record what it read. It is
-//! cheaper, but its result applies to one state only. A tree is called direct if Python has chosen such runs
-//! for it.
-//!
-//! When the walk of a tree ends at a *gap*, because no footprint covers the state, this module decides what
-//! happens:
+//! When the walk of a tree ends at a gap:
 //!
 //! 1. If the tree has a direct result for this state, that result is used.
-//! 2. Otherwise, if the tree is direct, a `Miss` requests a direct run.
+//! 2. Otherwise, if Python has chosen direct runs for the tree, a `Miss` requests one.
 //! 3. Otherwise a `Miss` requests a tracked run.
-//!
-//! Terms:
-//!
-//! * A `Miss` is a request to Python to run a method. A `Leaf` is the result of a run. For a step, the leaf
-//!   has an *outcome*: the number that identifies the step's effects.
-//! * The `Snapshot` has the trees and the direct results. The `Expander` evaluates the trees in one state,
-//!   the *current* one, and `successor` is the state after the step that it took last.
-//! * A state's `words` pack the values of its *slots* (variables). A `StateKey` is the same state in the form
-//!   by which direct results are looked up.
-//! * A step may make nondeterministic choices. It then has one result, a `Branch`, for each list of `picks`.
-//! * A *step property* is a condition on the states before and after a step. So its direct results are stored
-//!   by the state and the step's outcome, and those of other trees by the state and `None`.
-//! * A *refinement mapping* computes the state of a more abstract model.
 
 use super::{Branch, Expander, Miss, Phase, Snapshot, walk};
 use crate::model::rules::{Gap, Leaf, StateKey, StateResults, UNKNOWN_STEP, WalkEnd};
@@ -37,12 +18,10 @@ pub struct DirectRequest {
 }
 
 impl Miss {
-    /// Builds the request for a direct run.
     fn direct(tree: u32, state: &StateKey, step: Option<(u32, StateKey)>) -> Miss {
         Miss { tree, direct: Some(DirectRequest { state: state.clone(), step }), ..Miss::default() }
     }
 
-    /// Builds the request for a tracked run on the state in `words`.
     pub fn tracked(snapshot: &Snapshot, gap: Gap, tree: u32, words: &[u64]) -> Miss {
         Miss { gap, tree, values: snapshot.layout.decode(words), ..Miss::default() }
     }
@@ -68,7 +47,6 @@ impl Expander {
                 self.record_leaf(snapshot, tree, leaf);
             }
             results => {
-                // `step_id` identifies a footprint, and a direct run has none.
                 let branches = results.iter().map(|result| Branch {
                     picks: result.picks.clone(),
                     leaf: result.leaf,
@@ -95,7 +73,6 @@ impl Expander {
         first: usize,
     ) -> bool {
         let direct = &snapshot.rules.direct;
-        // `is_used` is false if no tree has ever been direct, which saves the lookup.
         let is_known = direct.is_used() && self.use_direct_results(snapshot, tree);
         if !is_known && !direct.is_direct(tree) {
             return false;
@@ -110,8 +87,8 @@ impl Expander {
     /// Returns whether a refinement mapping or another tree of `Phase::Others`, such as a goal or a bound,
     /// may have a direct result in the current state. Call it after `refresh_properties`.
     ///
-    /// A tree is *stale* if it must be evaluated again. `refresh_properties` clears that mark when it knows
-    /// which slots the result depends on. For a direct result it does not know them, so the mark stays.
+    /// That clears the stale mark of a tree only if it knows which slots the result depends on. For a direct
+    /// result it does not know them, so the mark stays.
     pub fn has_direct_results(&self) -> bool {
         self.has_stale(Phase::Others)
     }

@@ -1,8 +1,7 @@
 //! Incremental evaluation of one state: its properties, enabled steps and successors.
 //!
-//! Each method of the model, with fixed arguments, has a decision *tree* over the *slots* (variables) of a
-//! state. A *walk* follows the branches that the state selects. It ends at the method's result, or at a
-//! *gap*, where Python has not run the method yet. A gap is reported as a `Miss`.
+//! To *walk* a decision tree is to follow the branches that the state selects. A walk ends at the method's
+//! result, or at a gap, which is reported as a `Miss`.
 //!
 //! Each worker thread moves one [`Expander`] from state to state. Consecutive states mostly have the same
 //! parent, so few slots differ. If only `s1.term` differs, then only the trees whose last walk read `s1.term`
@@ -19,21 +18,6 @@
 //! * `properties` caches that the invariants hold, and `valid_steps` that steps pass their checks;
 //! * `affected_trees` lists the parts of a refinement mapping that a step can change;
 //! * `step_cache` and `recent_roots` avoid lookups of successors in the store.
-//!
-//! Terms:
-//!
-//! * A *tracked* run of a Python method records its *footprint*: what it read, and its result. A footprint is
-//!   one path of the tree, and serves every state in which those reads give the same values.
-//! * A *direct* run records no reads. It is cheaper, but its result is valid in one state only.
-//! * A `Leaf` is the result at the end of a path: `Disabled` (a guard was false), `Raised`, or `Outcome(n)`.
-//!   For a step, n identifies its effects. For a predicate, 1 is true and 0 is false.
-//! * A step may make nondeterministic choices. Its *picks* are the alternatives taken, and a `Branch` is its
-//!   result for one list of picks.
-//! * A *word* has 64 bits. The `words` of a state pack the values of its slots. In a set of trees, tree t is
-//!   bit `t % 64` of word `t / 64`.
-//! * A *goal* must hold in some reachable state. A state in which a *bound* is false is not expanded. A
-//!   *terminal condition* says whether a state without steps is a valid end. A *mapping* gives the state of
-//!   the abstract model in a refinement check.
 
 mod affected_trees;
 mod bitmap_index;
@@ -78,27 +62,20 @@ const PREFETCH_STATES: u32 = 4;
 
 /// The read-only data that all worker threads share during a round: the time between two calls to Python.
 pub struct Snapshot<'a> {
-    /// The decision trees, in its `forest`.
     pub rules: &'a RuleSet,
-    /// For each slot, its `field`: the bits that hold it in the words of a state.
     pub layout: &'a Layout,
-    /// The outcomes of steps, as edits of those words.
     pub patches: &'a Patches,
     pub affected: &'a AffectedTrees,
-    /// For each slot and value, the effects on the trees if the slot changes to that value.
     pub triggers: &'a Triggers,
-    /// The states that were found. A state is identified by its number there.
     pub store: &'a Store,
-    /// With symmetry reduction: for each stored state, the number of symmetric states that it represents.
+    /// Empty without symmetry reduction.
     pub orbit_sizes: &'a [u32],
     /// The states that are not expanded, because an earlier one has the same `@view`.
     pub merged: &'a MergedStates,
-    /// The bits of a state that the invariants read.
     pub invariant_bits: &'a ObservedBits,
     pub step_effects: &'a StepEffects,
     pub bitmap_index: Option<&'a BitmapIndex>,
-    /// Whether the words of each successor are needed, and not only its *root*: the 64 bits by which the
-    /// store identifies a state.
+    /// Whether the words of each successor are needed, and not only its root.
     pub needs_words: bool,
     /// Goals that have been reached and are no longer evaluated.
     pub reached_goals: &'a TreeSet,
@@ -146,8 +123,6 @@ enum Phase {
 impl Phase {
     fn of(kind: TreeKind) -> Option<Phase> {
         match kind {
-            // `StepSymmetry` checks that a step treats interchangeable nodes alike, and `PropertySymmetry`
-            // does that for any other tree. Both must hold, like an invariant (`Always`).
             TreeKind::Step | TreeKind::StepSymmetry(_) => Some(Phase::Steps),
             TreeKind::Always => Some(Phase::Invariants),
             TreeKind::StepProperty | TreeKind::Continuation => None, // evaluated on steps, not on states
@@ -161,9 +136,9 @@ impl Phase {
 #[derive(Default)]
 #[repr(align(128))]
 pub struct Expander {
-    /// The current state, in the bit layout of the snapshot.
+    /// The current state.
     words: Vec<u64>,
-    /// The ids of its parts in the store, which holds a state as a binary tree.
+    /// The ids of its nodes in the store.
     ids: Vec<u32>,
     /// The state that the results of the trees are about. It differs from `words` between a call of `load`
     /// and the next `mark_stale_trees`.
@@ -248,7 +223,6 @@ impl Expander {
         }
     }
 
-    /// Returns the words of the current state.
     pub fn words(&self) -> &[u64] {
         &self.words
     }
@@ -257,8 +231,7 @@ impl Expander {
         self.result[tree as usize]
     }
 
-    /// Returns the category in which a counter tree counts the current state. The tree's outcome is the
-    /// category plus one, or 0 if the state is not counted.
+    /// Returns the category in which a counter tree counts the current state.
     pub fn counter_category(&self, tree: u32) -> Option<u32> {
         match self.result(tree) {
             TreeResult::Leaf(Leaf::Outcome(category)) => category.checked_sub(1),
@@ -285,18 +258,8 @@ impl Expander {
         snapshot.store.decompress(snapshot.store.root(state), &mut self.words, &mut self.ids);
     }
 
-    /// Marks the trees whose result may differ between the last evaluated state and the current one.
-    ///
-    /// It finds each slot that has changed, and applies the *triggers* of the slot's new value. A trigger has
-    /// two masks, `stale` and `disabled`, for the 64 trees of one word of a set. Some trees are decided by
-    /// the first slot that they read, and need no walk. Suppose that `s1.role` changes to "follower":
-    ///
-    /// ```text
-    /// tree                                         mask        effect
-    /// a step that first requires a leader s1       disabled    it is removed from `enabled`
-    /// an invariant "if s1 is the leader, ..."      neither     none: it holds, as it did before
-    /// any other tree that may read s1.role         stale       stale, if its last walk read s1.role
-    /// ```
+    /// Marks the trees whose result may differ between the last evaluated state and the current one, by the
+    /// triggers of each slot that has changed.
     pub fn mark_stale_trees(&mut self, snapshot: &Snapshot) {
         if !self.violated.is_empty() {
             self.recheck_violated(snapshot);
@@ -310,11 +273,10 @@ impl Expander {
                 let slot = slot_of_bit[changed.trailing_zeros() as usize];
                 debug_assert!(slot != NO_SLOT, "only bits of slots can change");
                 let field = snapshot.layout.fields[slot as usize];
-                // Clear all bits of the slot, so that it is handled once.
                 changed &= !(field.mask << field.shift);
-                // `dependents` are the trees whose read set has the slot. A tree that was decided without a
-                // walk still has the read set of an older walk. That is safe: its result depends only on its
-                // first slot, which every walk reads. The other slots in the set only cause extra walks.
+                // A tree that was decided without a walk still has the read set of an older walk. That is
+                // safe: its result depends only on its first slot, which every walk reads. The other slots in
+                // the set only cause extra walks.
                 for trigger in snapshot.triggers.get(slot, (word >> field.shift & field.mask) as u32) {
                     let dependents = read_sets.dependents(field.dependency_bit, trigger.word);
                     stale.words[trigger.word as usize] |= trigger.stale & dependents;
@@ -400,8 +362,6 @@ impl Expander {
     #[inline]
     fn refresh(&mut self, snapshot: &Snapshot, tree: u32, misses: &mut Vec<Miss>) -> bool {
         let (rules, fields, words) = (snapshot.rules, &snapshot.layout.fields, &self.words);
-        // The read set is one word, with the `dependency_bit` of each slot. Slots may share a bit, which only
-        // causes extra walks.
         let mut read_mask = 0;
         let (end, node) = rules.forest.walk_to_node(rules.forest.trees[tree as usize].root, |observation| {
             let mut read = |slot: u32| {
@@ -411,7 +371,6 @@ impl Expander {
             if let Observation::Slot(slot) = observation {
                 read(slot)
             } else if let Observation::View(view) = observation {
-                // This view is a function of one slot, such as a list's length, with a result for each value.
                 let view = &rules.views[view as usize];
                 view.results[read(view.slot) as usize]
             } else {
@@ -429,10 +388,8 @@ impl Expander {
 
     /// Continues after a walk that ended in a gap or a choice. Returns false if a footprint is missing.
     ///
-    /// A gap may also lie below a choice, where `collect_branches` finds it and adds a request for a tracked
-    /// run to `misses`. In both cases `fill_gap_directly` is tried. It uses the tree's direct result for this
-    /// state or, if Python has chosen direct runs for the tree, requests one. It then drops the requests from
-    /// `miss_count` on, and returns true.
+    /// A gap may also lie below a choice, where `collect_branches` finds it and requests a tracked run.
+    /// `fill_gap_directly` may then replace that request.
     #[inline(never)]
     fn refresh_without_leaf(
         &mut self,
@@ -553,7 +510,6 @@ impl Expander {
     }
 }
 
-/// Follows a decision tree down from a node, for the state in `words`.
 #[inline]
 pub fn walk(snapshot: &Snapshot, from: NodeId, words: &[u64]) -> WalkEnd {
     snapshot

@@ -1,16 +1,9 @@
 //! A lossy cache of the partial states in which properties hold.
 //!
-//! Properties mostly read a few variables of the processes, and not the messages in flight. A *partial state*
-//! is a state with only the bits that the properties read, and there are far fewer of those than states. If
-//! the properties read the two lowest bits and hold in 0b0101, they also hold in 0b1001, and need not be
+//! Properties mostly read a few variables of the processes, and not the messages in flight. A partial state
+//! has only the bits that the properties read, and there are far fewer of those than states. If the
+//! properties read the two lowest bits and hold in 0b0101, they also hold in 0b1001, and need not be
 //! evaluated there.
-//!
-//! `ObservedBits` finds those bits for some decision trees, and `PartialStateCache` is keyed by them.
-//!
-//! A state is packed into 64-bit *words*. A *slot* is one of its variables, and the `Layout` has a field for
-//! each slot, which locates its bits. Each property is stored as a decision *tree*, which *observes* the
-//! slots that it reads on any of its paths. The user of the cache chooses the `Value` that is kept for a
-//! partial state; with `()`, an entry only says that the properties hold.
 
 use crate::model::layout::Layout;
 use crate::model::rules::{RuleSet, TreeKind};
@@ -21,8 +14,8 @@ const CACHE_WORDS: usize = 1 << 15;
 /// The most words that a partial state may have. With more, the cache is not used.
 const MAX_KEY_WORDS: usize = 16;
 
-/// The lookups in one *trial* of the cache. If at most half of them hit, the cache is not worth its cost. It
-/// then *pauses*: it finds and stores nothing until the count of lookups has passed `PAUSE_LOOKUPS`.
+/// The lookups in one trial of the cache. If at most half of them hit, the cache is not worth its cost. It
+/// then pauses: it finds and stores nothing until the count of lookups has passed `PAUSE_LOOKUPS`.
 const TRIAL_LOOKUPS: u32 = 1 << 14;
 const PAUSE_LOOKUPS: u32 = 1 << 18;
 
@@ -39,7 +32,6 @@ pub struct ObservedBits {
 }
 
 impl ObservedBits {
-    /// Finds the bits that the trees of these kinds observe.
     pub fn new(rules: &RuleSet, layout: &Layout, kinds: &[TreeKind]) -> ObservedBits {
         let is_selected = |&tree: &u32| kinds.contains(&rules.forest.trees[tree as usize].kind);
         ObservedBits::of_trees(
@@ -55,7 +47,6 @@ impl ObservedBits {
         let is_property = |&tree: &u32| selected.contains(tree);
         let (mut words, mut slots) = (vec![0; layout.words], Vec::new());
         for (slot, field) in (0..).zip(&layout.fields) {
-            // A slot with an empty mask takes no bits. `observers` are the trees that read the slot.
             if field.mask != 0 && rules.slots[slot as usize].observers.iter().any(is_property) {
                 slots.push(slot);
                 words[field.word as usize] |= field.mask << field.shift;
@@ -78,8 +69,8 @@ impl ObservedBits {
     }
 }
 
-/// A map from partial states to values. It is direct-mapped: a new entry overwrites an old one. Keys are
-/// compared in full.
+/// A map from partial states to values; with `()`, an entry only says that the properties hold. It is
+/// direct-mapped, and keys are compared in full.
 #[derive(Default)]
 pub struct PartialStateCache<Value> {
     bits: ObservedBits,
@@ -119,7 +110,6 @@ impl<Value: Copy + Default> PartialStateCache<Value> {
         masks.iter().zip(&self.keys[entry * masks.len()..]).all(is_equal)
     }
 
-    /// Returns the value for the state in `words`, if its partial state is cached.
     #[inline]
     pub fn get(&mut self, words: &[u64]) -> Option<&Value> {
         self.lookups += 1;

@@ -1,8 +1,7 @@
 //! A per-thread cache of the successors that were generated recently.
 //!
 //! Steps that commute reach the same state twice in quick succession: a then b, and b then a. The second
-//! time, this cache shows that the state has been handled, which saves a lookup in the store's large table. A
-//! state is identified by its *root*, the 64 bits under which the store keeps it.
+//! time, this cache shows that the state has been handled, which saves a lookup in the store's large table.
 
 const ENTRIES: usize = 1 << 13;
 /// Never a valid root. A root is either a state of at most 63 bits, or a pair of 32-bit ids below the

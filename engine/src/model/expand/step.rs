@@ -1,18 +1,8 @@
 //! Lists the enabled steps of the current state, and computes their successors.
 //!
-//! An `Expander` holds the current state as *words*: its variables (*slots*), packed into `u64`s. Each method
-//! with its arguments has a numbered *decision tree*, and the expander has evaluated them all in that state:
-//! `enabled` has the trees with a step, and `result` has each tree's leaf, or `Branches` if the method makes
-//! nondeterministic choices. A `Snapshot` is the read-only data that all threads share, such as the *store*
-//! of the states that have been found.
-//!
-//! The leaf of a step is an *outcome*: the number of a list of writes. `Expander::apply_outcome` applies them
-//! to the words, and then finds the successor's *root*, the 64 bits by which the store identifies a state.
-//!
-//! A state of one word is its own root. A larger state is stored as a *binary tree*, which is unrelated to
-//! the decision trees; `tree_root` and `apply_to_tree` mean this kind. Each of its leaves holds two words,
-//! and the store gives each distinct node an id. The root is the pair of the ids of the two *halves*, nodes 2
-//! and 3:
+//! `Expander::apply_outcome` applies the writes of a step to the words of the state, and then finds the
+//! successor's root. For a state that is not flat, that needs lookups in the store's binary tree. `tree_root`
+//! and `apply_to_tree` mean this kind of tree, and not a decision tree:
 //!
 //! ```text
 //!         1          If a step changes only leaf 6, then only
@@ -35,7 +25,6 @@ use crate::model::symmetry::Symmetry;
 
 /// One path through the nondeterministic choices of a decision tree.
 pub struct Branch {
-    /// The alternative that it takes at each choice.
     pub picks: Picks,
     pub leaf: Leaf,
     pub step_id: StepId,
@@ -89,8 +78,7 @@ pub enum Target {
     New,
 }
 
-/// A missing entry in the table of a *blind update*. That is a write such as `x += 1`, whose table maps the
-/// slot's old value to its new one. Python must compute the entry for the old value `before`.
+/// A missing entry in the table of a blind update. Python must compute it for the old value `before`.
 pub struct MissingUpdate {
     pub update_id: u32,
     pub before: u32,
@@ -103,7 +91,6 @@ impl Expander {
 
     /// Calls `visit` with every enabled step, in the order of their trees and then of their branches.
     pub fn for_each_step(&self, mut visit: impl FnMut(Step)) {
-        // `enabled` is a bit set, and `members` lists the numbers of the trees in one of its words.
         for (word, &trees) in (0..).zip(&self.enabled.words) {
             members(word, trees).for_each(|tree| self.for_each_step_of(tree, &mut visit));
         }
@@ -156,10 +143,7 @@ impl Expander {
         all_picks.swap_remove(branch as usize)
     }
 
-    /// Counts each enabled step `weight` times, and replaces `steps` by those that are not *asleep*.
-    ///
-    /// A step is asleep if it commutes with the step that led to this state, and the search has taken the two
-    /// in the other order already. Its successor is then known, and need not be computed.
+    /// Counts each enabled step `weight` times, and replaces `steps` by those that are not in the sleep set.
     ///
     /// `weight` is the number of states that this one represents under symmetry reduction. The arithmetic
     /// wraps, so that a negated weight undoes a count.
@@ -206,7 +190,6 @@ impl Expander {
         u64::from(last_branch)
     }
 
-    /// Applies an outcome to the current state.
     #[inline]
     pub fn apply_outcome(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<Target, MissingUpdate> {
         if snapshot.needs_words {
@@ -237,9 +220,8 @@ impl Expander {
         pair(self.ids[2], self.ids[3])
     }
 
-    /// Like `apply_outcome`, for a state of more than one word. A half needs no lookup if the outcome does
-    /// not touch it, or if the step cache knows its new id. That cache maps a half's id and an outcome to the
-    /// half's id afterwards, which does not depend on the other half.
+    /// Like `apply_outcome`, for a state that is not flat. A half needs no lookup if the outcome does not
+    /// touch it, or if the step cache knows its new id.
     fn apply_to_tree(&mut self, snapshot: &Snapshot, outcome: u32) -> Result<Target, MissingUpdate> {
         let (before, touched) = ([self.ids[2], self.ids[3]], snapshot.patches.halves(outcome));
         let cached = [
@@ -364,7 +346,6 @@ impl Expander {
 /// Applies an outcome's writes and blind updates to the words of a state.
 #[inline]
 pub fn edit_words(snapshot: &Snapshot, outcome: u32, words: &mut [u64]) -> Result<(), MissingUpdate> {
-    // `patches` has each outcome's writes as bit masks: the bits of a word to keep, and those to set.
     for edit in snapshot.patches.edits_of(outcome) {
         let word = &mut words[edit.word as usize];
         *word = *word & edit.keep | edit.bits;

@@ -1,15 +1,11 @@
-//! A lossy cache of the effect of a step on one half of a state.
-//!
-//! The store holds a state as a binary tree. The two children of its root are the state's *halves*, and each
-//! distinct half has an id. An entry of the cache says, for example:
+//! A lossy cache of the effect of a step on one half of a stored state. An entry says, for example:
 //!
 //! ```text
 //! outcome 7 turns the left half 120 into the left half 345
 //! ```
 //!
-//! An *outcome* is the list of a step's writes, so its effect on a half does not depend on the other half.
-//! The same halves occur in many states. So most successors are found here, without editing any words and
-//! without lookups in the store.
+//! The effect of an outcome on a half does not depend on the other half, and the same halves occur in many
+//! states. So most successors are found here, without editing any words and without lookups in the store.
 
 const ENTRIES: usize = 1 << 16;
 
@@ -29,20 +25,17 @@ pub struct StepCache {
     entries: Vec<StepEntry>,
 }
 
-/// The left or the right child of the root.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Half {
     Left,
     Right,
 }
 
-/// Packs the arguments of a lookup into one word.
 #[inline]
 fn key(half: Half, node_id: u32, outcome: u32) -> u64 {
     u64::from(node_id) << 32 | u64::from(outcome) << 1 | u64::from(half == Half::Right)
 }
 
-/// Returns the index of a key's entry, by multiplicative hashing.
 #[inline]
 fn bucket(key: u64) -> usize {
     (key.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> (u64::BITS - ENTRIES.trailing_zeros())) as usize

@@ -1,13 +1,10 @@
-//! Sets of decision trees, as bits. Each method of a model, with fixed arguments, has one numbered tree.
+//! Sets of decision trees, as bits.
 //!
 //! Tree t is bit `t % 64` of word `t / 64`, so one operation handles 64 trees. There are three forms:
 //!
 //! * `TreeSet`, for sets that are nearly always empty, such as the violated properties;
 //! * `SparseSet`, for sets that lie in few words, such as all invariants;
 //! * `ReadSets`, which has a set for each slot of the state: the trees that have read it.
-//!
-//! A tree caches the results of its method, and branches on *slots*, the cells of the state. After a step,
-//! only the trees that have read a changed slot must be evaluated again, and `ReadSets` finds those.
 
 use serde::{Deserialize, Serialize};
 
@@ -56,7 +53,6 @@ impl TreeSet {
         record.serialize_number(&mut self.len);
     }
 
-    /// Returns the first member at or after `from`.
     #[inline]
     pub fn first_from(&self, from: u32) -> Option<u32> {
         if self.is_empty() { None } else { self.bits.first_from(from) }
@@ -96,9 +92,8 @@ impl SparseSet {
 
 /// Which slots each tree read when it was last evaluated.
 ///
-/// A slot is represented by its *dependency bit*, one of 64. Several slots may share one, which only causes
-/// needless evaluations. The matrix is also stored transposed, to find all trees that depend on a changed
-/// slot at once:
+/// A slot is represented by its `Field::dependency_bit`. The matrix is also stored transposed, to find all
+/// trees that depend on a changed slot at once:
 ///
 /// ```text
 /// masks   tree 0: bits {0, 2}   tree 1: bits {2}

@@ -1,8 +1,8 @@
 //! An index from a slot's new value to the decision trees that must be evaluated again.
 //!
-//! When the expander moves from one state to the next, a few *slots* (variables) change. In general, each
-//! tree that observes one of them must be walked again. But many trees are decided by the first slot that
-//! they read. Suppose that `s1.role` changes to "follower":
+//! When the expander moves from one state to the next, a few slots change. In general, each tree that
+//! observes one of them must be walked again. But many trees are decided by the first slot that they read.
+//! Suppose that `s1.role` changes to "follower":
 //!
 //! ```text
 //! tree                                           effect of the change
@@ -11,19 +11,15 @@
 //! any other tree that observes s1.role           stale: it needs a walk
 //! ```
 //!
-//! `Triggers::get` returns these effects for a slot and its new value, as bit masks of trees.
-//!
-//! A *decision tree* stands for one step or predicate of the model. A *walk* follows it from the root, by the
-//! values of the slots that it reads, to a leaf with the result. The *observers* of a slot are the trees that
-//! read it on some path. The trees grow during the search, and each slot numbers its values from 0 as they
-//! are found. So `Triggers::update` must be called after the rules have changed, and before the next `get`.
+//! The trees and the slots grow during the search. So `Triggers::update` must be called after the rules have
+//! changed, and before the next `get`.
 
 use crate::model::rules::{Leaf, Observation, RuleSet, Slot, TreeKind};
 
 /// A slot with more values than this has the same triggers for all of them: every observer becomes stale.
 const MAX_TABULATED_VALUES: u32 = 64;
-/// Replaces `MAX_TABULATED_VALUES` for a slot if some tree begins by reading a *view* of it: a function of
-/// its value, such as the head of a queue.
+/// Replaces `MAX_TABULATED_VALUES` for a slot if some tree begins by reading a `View` of it, such as the head
+/// of a queue.
 const MAX_VIEWED_VALUES: u32 = 1 << 12;
 /// `MAX_VIEWED_VALUES` applies only to slots that at most this many trees observe. With more, the table would
 /// take too long to rebuild.
@@ -81,12 +77,10 @@ impl SlotTriggers {
     }
 }
 
-/// The triggers of every slot, kept up to date with the rules.
 #[derive(Default)]
 pub struct Triggers {
     slots: Vec<SlotTriggers>,
-    /// The number of entries of `RuleSet::changed_slots` that have been handled. That log gains a slot when
-    /// a new tree observes it, or when its value alone leads to a new leaf. Its triggers are then rebuilt.
+    /// The number of entries of `RuleSet::changed_slots` that have been handled.
     changes_seen: usize,
 }
 
@@ -119,9 +113,8 @@ fn build_triggers(rules: &RuleSet, slot: u32, value: Option<u32>) -> impl Iterat
             let leaf = value.filter(|_| is_first_slot).and_then(|value| rules.first_leaf(tree, value));
             match (rules.forest.trees[tree as usize].kind, leaf) {
                 (TreeKind::Step, Some(Leaf::Disabled)) => trigger.disabled |= 1 << (tree % 64),
-                // These are invariants and checks of symmetry, and the outcome 1 means that they hold. If the
-                // tree held in the previous state too, its result is unchanged. If it was violated, the
-                // expander has already made it stale, in `recheck_violated`.
+                // The property holds. If it held in the previous state too, its result is unchanged. If it
+                // was violated, the expander has already made it stale, in `recheck_violated`.
                 (
                     TreeKind::Always | TreeKind::StepSymmetry(_) | TreeKind::PropertySymmetry(_),
                     Some(Leaf::Outcome(1)),

@@ -1,24 +1,15 @@
 //! A lossy cache of the steps that satisfy the refinement and the step properties.
 //!
-//! Those checks read only some of the slots (variables). Suppose that they read only `log`. Then "append x to
-//! `log`, and send an ack" and "append x to `log`" are the same step to them. If one of the two has passed in
-//! some state, both pass in every state with the same `log`.
+//! Those checks read only some of the slots. Suppose that they read only `log`. Then "append x to `log`, and
+//! send an ack" and "append x to `log`" are the same step to them. If one of the two has passed in some
+//! state, both pass in every state with the same `log`.
 //!
-//! So the cache is keyed by the *partial state*: the bits that the checks read. Its value is the set of the
-//! effects that have passed there. The *effect* of a step is the part of its outcome (its writes) that
-//! changes those bits. Effects are numbered, so that the set is a bit mask.
+//! So the cache is keyed by the partial state: the bits that the checks read. Its value is the set of the
+//! effects that have passed there. The *effect* of a step is the part of its outcome that changes those bits.
+//! Effects are numbered, so that the set is a bit mask.
 //!
 //! This is sound because the partial state before a step and the step's effect together determine the partial
 //! state after it, and the checks read nothing else.
-//!
-//! The *refinement* check maps both states to a more abstract model, which must allow the step. A *step
-//! property* is a predicate on both states. Their Python methods are cached in decision trees, from which the
-//! bits that they have read are known.
-//!
-//! The search calls `StepEffects::update` after it has learned new trees or outcomes, and passes the result
-//! to the `Expander` in a `Snapshot`. For each state, whose bits are in `words`, the expander first calls
-//! `are_known_valid`. If that is false, it runs the checks, and calls `record_valid` if they pass. The cache
-//! may drop an entry at any time, which only causes the checks to run again.
 
 use super::properties::ObservedBits;
 use super::{Expander, Snapshot, Step};
@@ -38,22 +29,20 @@ pub type EffectSet = FixedBitSet<EFFECT_WORDS>;
 pub struct StepEffects {
     /// Empty if the cache is not used.
     pub bits: ObservedBits,
-    /// The number of each effect.
     numbers: FastMap<Outcome, u32>,
     /// For each outcome, the number of its effect.
     by_outcome: Vec<u32>,
-    /// `RuleSet::step_outcomes` lists the outcomes of steps in the order of their first use. This many of
-    /// them have their entry in `by_outcome`.
+    /// This many of `RuleSet::step_outcomes` have their entry in `by_outcome`.
     numbered: usize,
 }
 
 impl StepEffects {
-    /// Numbers the effects of new outcomes. Starts over if the checks have read new bits.
+    /// Numbers the effects of new outcomes, and starts over if the checks have read new bits. Call it after
+    /// the rules have changed.
     pub fn update(&mut self, rules: &RuleSet, layout: &Layout) {
-        // The trees of the refinement's mapping, and those of step properties in both of their states.
         let kinds = [TreeKind::Mapping, TreeKind::StepProperty, TreeKind::Continuation];
         let has_checks = rules.forest.trees.iter().any(|tree| kinds.contains(&tree.kind));
-        // A direct run calls a method without a tree, so it is unknown which slots that reads.
+        // It is unknown which slots a direct run reads.
         let bits = if !has_checks || rules.direct.is_used() {
             ObservedBits::default()
         } else {
@@ -69,7 +58,6 @@ impl StepEffects {
         for &outcome in &rules.step_outcomes.order[self.numbered..] {
             let mut effect = rules.outcomes[outcome as usize].clone();
             effect.writes.retain(|&(slot, _)| self.bits.contains(slot));
-            // A blind update computes a slot's new value from its old one alone, as in adding 1 to a counter.
             effect
                 .blind_updates
                 .retain(|&update_id| self.bits.contains(rules.blind_updates[update_id as usize].slot));

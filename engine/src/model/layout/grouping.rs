@@ -8,7 +8,7 @@ use super::{Field, Fit, Headroom, LEAF_WORDS, Layout, dependency_bit, field_widt
 use crate::model::rules::RuleSet;
 use crate::util::records::Record;
 
-/// The number of the latest outcomes (the writes of steps) in which `allocate_near` looks for a neighbour.
+/// The number of the latest outcomes in which `allocate_near` looks for a neighbour.
 const RECENT_OUTCOMES: usize = 256;
 /// The entry in `Grouping::leaf_of_slot` of a slot that is not assigned to a leaf yet.
 pub const NO_LEAF: u32 = u32::MAX;
@@ -17,7 +17,6 @@ pub const NO_LEAF: u32 = u32::MAX;
 #[derive(Default)]
 pub struct Grouping {
     pub leaf_count: usize,
-    /// The leaf of each slot, or `NO_LEAF`.
     pub leaf_of_slot: Vec<u32>,
 }
 

@@ -1,7 +1,7 @@
 //! The bit layout of a state: the position and width of each slot.
 //!
-//! A *slot* is one variable, set element or message of the model, and its values are numbered from 0. It gets
-//! a *field* of as many bits as its values need, plus spare bits for values that the search has yet to meet:
+//! Each slot gets a field of as many bits as its values need, plus spare bits for values that the search has
+//! yet to meet:
 //!
 //! ```text
 //! slot   values     field
@@ -12,17 +12,18 @@
 //! The state [2, 0, 1] is the word 0b1_10.
 //! ```
 //!
-//! A state of up to 63 bits is *flat*: it is one word, which is stored directly. A larger one is split into
-//! *leaves* of two words each. The store combines these pairwise into a binary tree, and shares equal
-//! subtrees between states.
+//! A state of up to 63 bits is flat. A larger one is split into *leaves* of two words each, which the store
+//! shares between states.
 //!
 //! Slots and values appear during the search, and `Layout::extend` makes room for them. Unused bits are 0,
 //! and so is a new slot in all earlier states, so it can take free bits without changing the stored states. A
 //! slot that outgrows its field needs a new layout, and all states must then be encoded again.
 //!
-//! The slots are listed in the `RuleSet`, and a slot's `size` is its number of known values. The *initial*
-//! slots existed before the search began, and are mostly variables. Later ones are mostly messages and
-//! members of sets.
+//! The *initial* slots existed before the search began, and are mostly variables. Later ones are mostly
+//! messages and members of sets.
+//!
+//! * `grouping`: layouts in which the leaf of each slot is chosen.
+//! * `observation`: evaluates a method's reads on the words of a state.
 
 mod grouping;
 mod observation;
@@ -48,10 +49,9 @@ pub struct Field {
     pub mask: u64,
     pub word: u32,
     pub shift: u8,
-    /// The engine caches each method as a *decision tree* over slots, and notes the slots that a tree has
-    /// read in a 64-bit mask. After a step, it evaluates a tree again only if the bit of a changed slot is in
-    /// that mask. This is the slot's bit. If two slots share it, some evaluations are needless, but none is
-    /// missed.
+    /// The slot's bit in the 64-bit read set of a decision tree. After a step, a tree is evaluated again only
+    /// if the bit of a changed slot is in that set. If two slots share a bit, some evaluations are needless,
+    /// but none is missed.
     pub dependency_bit: u8,
 }
 
@@ -68,12 +68,10 @@ impl Field {
     }
 }
 
-/// An assignment of bits to slots.
 #[derive(Serialize, Deserialize)]
 pub struct Layout {
     /// The field of each slot. Its mask is 0 if the slot has no bits.
     pub fields: Vec<Field>,
-    /// The number of words of a state.
     pub words: usize,
     /// For each word and bit, the slot that owns it, or `NO_SLOT`.
     #[serde(skip)]
@@ -102,8 +100,8 @@ pub struct Layout {
 pub enum Fit {
     /// No field has changed.
     Same,
-    /// Slots that had no bits now have some. Stored states are unchanged, but the masks that were compiled
-    /// from the fields to apply each step's writes must be compiled again.
+    /// Slots that had no bits now have some. Stored states are unchanged, but the patches must be compiled
+    /// again.
     Extended,
     /// A slot does not fit, so a new layout is needed.
     Outgrown,
@@ -122,10 +120,8 @@ enum Headroom {
 }
 
 impl Layout {
-    /// Builds a layout with spare capacity. The first `initial_slots` slots existed before the search began.
-    ///
-    /// A flat state is the cheapest to store, so one word is tried first, even if that leaves no spare
-    /// capacity.
+    /// Builds a layout with spare capacity. A flat state is the cheapest to store, so one word is tried
+    /// first, even if that leaves no spare capacity.
     pub fn new(rules: &RuleSet, initial_slots: usize) -> Layout {
         for headroom in [Headroom::OneValue, Headroom::Nothing] {
             if let Some(layout) = Layout::try_with_words(1, headroom, rules, initial_slots) {
@@ -170,7 +166,7 @@ impl Layout {
         }
     }
 
-    /// Builds a layout of this many words, or returns `None` if the slots do not fit.
+    /// Returns `None` if the slots do not fit.
     fn try_with_words(
         words: usize,
         headroom: Headroom,
@@ -238,8 +234,7 @@ impl Layout {
         self.words.div_ceil(LEAF_WORDS)
     }
 
-    /// Returns the node of the leaf that holds a word, in the binary tree of a state. Node 1 is the root, and
-    /// node n has the children 2n and 2n + 1.
+    /// Returns the node of the leaf that holds a word, in the store's binary tree.
     #[inline]
     pub fn leaf_node(&self, word: usize) -> usize {
         self.leaf_count() + word / LEAF_WORDS
@@ -285,7 +280,6 @@ impl Layout {
         let mut fit = Fit::Same;
         for (index, slot) in rules.slots.iter().enumerate() {
             match self.fields.get(index).copied() {
-                // The slot's greatest value still fits its field.
                 Some(field) if u64::from(slot.size - 1) <= field.mask => {}
                 // A slot that had one value had no bits: it can still be placed anywhere.
                 Some(field) if field.mask == 0 => match self.allocate_field(rules, index, 0) {
@@ -318,7 +312,6 @@ impl Layout {
         self.sets = rules.groups.iter().map(|set| self.set_bits(&set.slots)).collect();
     }
 
-    /// Packs the value of each slot into `words`.
     pub fn encode(&self, values: &[u32], words: &mut [u64]) {
         words.fill(0);
         for (field, &value) in self.fields.iter().zip(values) {
@@ -326,13 +319,11 @@ impl Layout {
         }
     }
 
-    /// Returns the value of each slot.
     pub fn decode(&self, words: &[u64]) -> Vec<u32> {
         self.fields.iter().map(|field| field.get(words)).collect()
     }
 }
 
-/// Returns the width of a slot's field in bits.
 fn field_width(slot: &Slot, headroom: Headroom) -> u32 {
     let bits_for = |size: u32| u32::BITS - (size - 1).leading_zeros();
     match headroom {
@@ -357,8 +348,8 @@ fn dependency_bit(slot: usize, initial_slots: usize) -> u8 {
 
 /// Returns 0 for a node in the left half of a state's binary tree, and 1 for one in the right half.
 ///
-/// The root is node 1, and node n has the children 2n and 2n + 1. So the bits of a node after its highest one
-/// spell the path from the root, with 0 for left. Node 0b101 is reached by left, right, and gives 0.
+/// The bits of a node's number after its highest one spell the path from the root, with 0 for left. Node
+/// 0b101 is reached by left, right, and gives 0.
 #[inline]
 pub fn half_of(node: usize) -> usize {
     node >> (node.ilog2() - 1) & 1

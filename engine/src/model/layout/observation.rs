@@ -1,8 +1,4 @@
-//! Evaluates an *observation*, one read by a method, on the words of a state.
-//!
-//! It is the value of a slot, a function of that value given as a table (a *view*), the size of a set, or the
-//! position of a set's next member. A set is a *group* of slots, one for each possible member, which hold 0
-//! for the absent ones. So a group with the values `[1, 0, 1]` has the size 2.
+//! Evaluates an `Observation` on the words of a state.
 
 use super::Layout;
 use crate::model::rules::{Observation, RuleSet};
@@ -30,7 +26,6 @@ impl Layout {
         }
     }
 
-    /// Returns the number of slots of a group that do not hold 0.
     #[inline]
     pub fn group_size(&self, group: u32, words: &[u64]) -> u32 {
         let group = &self.sets[group as usize];
@@ -41,9 +36,6 @@ impl Layout {
         narrow + wide as u32
     }
 
-    /// Returns the position of the first member after position `after`, or 0 if there is none.
-    ///
-    /// Positions count from 1. If the slots hold `[1, 0, 1]`, then `after` = 0, 1 and 3 give 1, 3 and 0.
     fn next_member(&self, slots: &[u32], after: u32, words: &[u64]) -> u32 {
         let members = slots.iter().enumerate().skip(after as usize);
         let mut occupied = members.filter(|&(_, &slot)| self.fields[slot as usize].get(words) != 0);

@@ -1,9 +1,9 @@
 //! Transition-based generalized Büchi automata, and the letters that they read from a state graph.
 //!
 //! Python translates the negation of a temporal formula to such an automaton. At each position of a run, it
-//! reads a *letter*: the set of the propositions that are true there, as a bit mask. An *eventuality* is a
-//! subformula that must come true at some point. Each transition says which eventualities it *postpones*, and
-//! a run is accepted if it postpones none of them forever.
+//! reads a letter: the set of the propositions that are true there, as a bit mask. An eventuality is a
+//! subformula that must come true at some point. Each transition says which eventualities it postpones, and a
+//! run is accepted if it postpones none of them forever.
 //!
 //! The violations of `always(p)` satisfy `eventually(not p)`, which has one eventuality:
 //!
@@ -17,9 +17,9 @@
 //! State 1 is *universal*: it accepts every continuation, so a finite path that reaches it is a violation
 //! already.
 //!
-//! *State* means a state of the automaton, except in `Alphabet`, where it is a state of the model. Some
-//! functions take a mask of `unknown` propositions. The letter's bits for these are ignored, because the
-//! caller lacks their values, as for the step after the end of a finite path.
+//! A `state` is one of the automaton, except in `Alphabet`, where it is a state of the model. Some functions
+//! take a mask of `unknown` propositions. The letter's bits for these are ignored, because the caller lacks
+//! their values, as for the step after the end of a finite path.
 
 use std::ops::Range;
 
@@ -29,7 +29,6 @@ use super::graph::{GOAL, Labels, StateGraph};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
 
-/// A transition of an automaton. A letter is a set of propositions, with one bit for each.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Transition {
     /// The propositions that must be true.
@@ -67,7 +66,6 @@ pub struct Moves {
 }
 
 impl Automaton {
-    /// Returns the moves from a state on a letter.
     pub fn moves(&self, state: u32, letter: u64) -> Moves {
         let mut moves = Moves { targets: Vec::new(), accepts_repetition: false };
         for transition in &self.transitions[state as usize] {
@@ -162,7 +160,6 @@ impl FilteredGraph for Automaton {
 }
 
 /// The meaning of the propositions. The letter at a position of a run describes its state and the next step.
-/// A step's *tree* is the number of its action with its arguments.
 pub struct Alphabet<'a> {
     /// For each state predicate: the bit of its proposition, and its flags for each state. The flag `GOAL` is
     /// set where the predicate holds.

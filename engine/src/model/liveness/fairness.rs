@@ -1,7 +1,7 @@
 //! Fair-cycle detection by recursive decomposition into strongly connected components (SCCs).
 //!
-//! A liveness property is violated if a fair run can stay forever among the *pending* states, in which its
-//! goal is due but not reached. Suppose that a and b are pending, and that `finish` reaches the goal:
+//! A liveness property is violated if a fair run can stay forever among the pending states, in which its goal
+//! is due but not reached. Suppose that a and b are pending, and that `finish` reaches the goal:
 //!
 //! ```text
 //! a <--> b --finish--> goal
@@ -17,8 +17,7 @@
 //! again. See Emerson and Lei, "Modalities for Model Checking", 1987 (Streett's condition, without its normal
 //! form).
 //!
-//! The entry point is `find_fair_violation`. To keep the counterexample short, it prefers the components with
-//! the least *distance* from an initial state. A pending state's *rank* is its position in that order.
+//! To keep the counterexample short, the components that are nearest to an initial state are preferred.
 
 use serde::{Deserialize, Serialize};
 
@@ -66,9 +65,8 @@ pub fn find_fair_violation(
     FairCycles { graph, fairness, pending: &pending, acceptance }.find_lasso(None, budget)
 }
 
-/// The condition under which a cycle violates a property. It is a set of *eventualities*, things that must
-/// happen on the cycle, with one bit for each. A cycle is accepted if every eventuality is met by at least
-/// one of its steps.
+/// The condition under which a cycle violates a property. It is a set of eventualities, with one bit for
+/// each. A cycle is accepted if every eventuality is met by at least one of its steps.
 pub trait Acceptance {
     /// Returns false if no accepted cycle can visit the state.
     fn may_repeat(&self, state: u32) -> bool;
@@ -83,8 +81,7 @@ pub trait Acceptance {
     fn postponed_by(&self, step: u32) -> u32;
 }
 
-/// The acceptance condition of a `FixedForm`, which is one of the properties "eventually", "leads to",
-/// "always eventually" and "eventually always". `labels` says in which states the goal holds.
+/// The acceptance condition of a `FixedForm`.
 ///
 /// It has one eventuality: the cycle visits a state without the goal. For the first three forms, every
 /// pending state meets that. For "eventually always", states with the goal are pending too, because a run
@@ -199,8 +196,8 @@ impl<A: Acceptance> FairCycles<'_, A> {
 /// Iterates over the components of a region, ordered by their lowest node. In the first region, the nodes are
 /// in the order of their ranks, so this is the order of distance.
 fn nearest_first(components: &Components) -> impl Iterator<Item = &[u32]> {
-    // `components.order` lists the nodes component by component, and `groups(i)` yields the components from
-    // its index i on. For the lowest node of each component, `starts` gets the index at which that begins.
+    // For the lowest node of each component, `starts` gets the index in `components.order` at which that
+    // component begins.
     let mut starts = vec![NONE; components.order.len()];
     let mut start = 0;
     for scc in components.groups(0) {

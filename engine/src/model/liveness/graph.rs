@@ -1,7 +1,6 @@
 //! The explicit state graph, and the labels of its states.
 //!
-//! Steps are numbered by their source, and stored in compressed sparse row form. Each has a target, and the
-//! *tree* that identifies its action. That is the number of the decision tree of a method with its arguments.
+//! Steps are numbered by their source, and stored in compressed sparse row form.
 //!
 //! ```text
 //! state 0 has steps to 1 and 2, state 1 has none, and state 2 has one to 0
@@ -9,17 +8,13 @@
 //! offsets   0 2 2 3
 //! targets   1 2 0
 //! ```
-//!
-//! A state's *label* says whether the goal and the trigger of a liveness property hold there. In "a request
-//! leads to a reply", the request is the trigger and the reply is the goal.
 
 use std::ops::Range;
 
 use crate::util::components::FilteredGraph;
 
 /// Numbered states and steps. A step that changes nothing is left out. A step can still lead to its own
-/// source, if the model has a `@view`: a function of the state, such that states with equal results count as
-/// one.
+/// source, if the model's `@view` merges the two states.
 pub struct StateGraph {
     /// The first step of each state, followed by the total number of steps.
     offsets: Vec<u32>,
@@ -70,8 +65,6 @@ impl StateGraph {
     }
 }
 
-// The interface of the search for strongly connected components. Its `target` may return `None` to hide an
-// edge; this graph hides none.
 impl FilteredGraph for StateGraph {
     fn len(&self) -> usize {
         self.offsets.len() - 1
@@ -101,7 +94,6 @@ pub struct Labels {
 const LABELS_PER_WORD: usize = 32;
 
 impl Labels {
-    /// Appends the label of the next state.
     pub fn push(&mut self, label: u32) {
         if self.len % LABELS_PER_WORD == 0 {
             self.words.push(0);
@@ -110,7 +102,6 @@ impl Labels {
         self.len += 1;
     }
 
-    /// Returns whether a state has the `flag`, which is `GOAL` or `TRIGGER`.
     #[inline]
     pub fn has(&self, state: u32, flag: u32) -> bool {
         let state = state as usize;

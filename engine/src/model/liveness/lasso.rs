@@ -1,6 +1,6 @@
-//! Builds a short counterexample, a *lasso*, in a strongly connected component that has a fair run.
+//! Builds a short lasso in a strongly connected component that has a fair run.
 //!
-//! The cycle starts at one node, and collects *obligations*. Suppose that the weakly fair action `send` is
+//! The cycle starts at one node, and collects obligations. Suppose that the weakly fair action `send` is
 //! enabled at the start a. The cycle must then take `send`, or visit a node that disables it:
 //!
 //! ```text
@@ -8,9 +8,7 @@
 //! b -> c -> a     no obligation is left, so a shortest path closes the cycle
 //! ```
 //!
-//! The stem comes from `PendingStates`, which has each state's *distance* from an initial state. A state's
-//! *rank* is its position in the order of distances. A *step* is the number of an edge of the state graph,
-//! and its *tree* is the number of its action.
+//! The stem comes from `PendingStates`.
 
 use std::collections::VecDeque;
 

@@ -2,8 +2,9 @@
 //!
 //! The input is a `graph` whose states have *labels*, which say whether a property's goal and trigger hold
 //! there. In "each request gets a reply", the *trigger* is that there is a request, and the *goal* is that
-//! there is a reply. Each step has the number of its action, and the `fairness` arguments are indexed by that
-//! number. There are three kinds of property, whose work is done by the modules named here:
+//! there is a reply. A `step` is the number of an edge. Its `tree` identifies its action, and indexes the
+//! `fairness` arguments. A state is *unexpanded* if the search did not take its steps, so that they are
+//! unknown. There are three kinds of property:
 //!
 //! * "The goal stays reachable" (AG EF): `stuck` finds the states from which it is not.
 //! * A *fixed form*, such as "the trigger leads to the goal": `pending` finds the states in which the goal is
@@ -12,7 +13,8 @@
 //!   that violates it, and `product` for a fair cycle.
 //!
 //! The entry points are `check_property` for the first two, and `check_formula` for the third. If a property
-//! holds in a search with bounds, `vacuity` finds out whether the search exercised it at all.
+//! holds in a search with bounds, `vacuity` finds out whether the search exercised it at all. `oracle_tests`
+//! compares the algorithms with their definitions.
 
 mod automaton;
 mod fairness;
@@ -75,9 +77,8 @@ pub enum Counterexample {
 
 /// Checks a formula. Returns `None` if it holds. A bad prefix is preferred to a run with a cycle.
 ///
-/// `factors` has the state graph, its fairness, and the automaton of the formula's violations. A search that
-/// stopped early leaves *unexpanded* states, whose steps are unknown. A bad prefix may end in such a state,
-/// but its labels are known only if its number is below `labelled`.
+/// A bad prefix may end in an unexpanded state, whose labels are known only if its number is below
+/// `labelled`.
 pub fn check_formula(
     factors: Factors,
     labelled: u32,

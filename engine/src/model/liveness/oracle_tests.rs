@@ -2,16 +2,6 @@
 //!
 //! The brute force tries every set of states as the one that a run visits infinitely often. Each lasso that
 //! the algorithms return is also checked step by step.
-//!
-//! A *lasso* is a path (the *stem*) followed by a cycle that repeats forever. Each state is labelled with
-//! whether a property's *goal* and its *trigger* hold there. The four temporal properties (`FixedForm`) are:
-//!
-//! * `Eventually`: the goal holds at some point of a run from state 0, the initial state.
-//! * `LeadsTo`: whenever the trigger holds, the goal holds then or later.
-//! * `AlwaysEventually`: the goal holds infinitely often.
-//! * `EventuallyAlways`: from some point on, the goal holds forever.
-//!
-//! A fifth property, `Recoverable`, says that the goal is reachable from every state.
 
 use std::cell::Cell;
 
@@ -22,7 +12,7 @@ use super::{
 use crate::util::budget::Budget;
 use crate::util::components::FilteredGraph;
 
-/// The number of actions. Each step belongs to one, which is called its tree.
+/// The number of actions.
 const TREES: u32 = 3;
 
 /// A random graph whose states are numbered in BFS order. Sets of states are bit masks.
@@ -35,9 +25,7 @@ struct RandomGraph {
     unexpanded: Vec<u32>,
     /// For each depth, the number of states within it.
     levels: Vec<u32>,
-    /// The `GOAL` and `TRIGGER` bits of each state.
     labels: Vec<u32>,
-    /// The fairness of each tree.
     fairness: Vec<Fairness>,
 }
 

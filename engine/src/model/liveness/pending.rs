@@ -1,8 +1,8 @@
 //! Finds the *pending* states of a liveness property: those in which a violating run can be, once the
 //! property has been triggered.
 //!
-//! For "a request leads to a reply", the request is the *trigger* and the reply is the *goal*. A state is
-//! pending if it has the trigger or can be reached from one that has, without passing the goal:
+//! For "a request leads to a reply", a state is pending if it has the trigger or can be reached from one that
+//! has, without passing the goal:
 //!
 //! ```text
 //! idle -> requested -> retrying -> replied -> idle
@@ -13,12 +13,7 @@
 //! `fairness` decides. `EventuallyAlways` is the exception: all states are pending, and the run must also
 //! visit one without the goal infinitely often.
 //!
-//! The search here is breadth-first, so that the counterexample can be short. A pending state's *rank* is its
-//! position in that search. Its *distance* is the length of the shortest run from an initial state that makes
-//! it pending. That may exceed its *depth*, the length of the shortest run of any kind.
-//!
-//! `Labels` says of each state whether the goal and the trigger hold there. A state is *unexpanded* if the
-//! model's search stopped at it, so that its steps are unknown.
+//! The search here is breadth-first, so that the counterexample can be short.
 
 use serde::{Deserialize, Serialize};
 
@@ -74,7 +69,9 @@ impl FixedForm {
     }
 }
 
-/// The pending states, ranked by their distance from an initial state.
+/// The pending states. A state's rank is its position in their breadth-first search. Its distance is the
+/// length of the shortest run from an initial state that makes it pending, and may exceed its depth in the
+/// graph.
 pub struct PendingStates {
     /// The state of each rank.
     pub states: Vec<u32>,

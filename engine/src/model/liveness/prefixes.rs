@@ -1,19 +1,13 @@
 //! The search for a bad prefix: a finite path that violates a temporal formula, however it goes on.
 //!
-//! For `always(implies(p, always(p)))`, that is a path on which `p` is true and later false. The formula
-//! comes as the automaton of its violations, which reads one *letter* in each state: the set of the
-//! propositions that are true there. After a bad prefix, the automaton is in a *universal* state, which
-//! accepts every continuation. So `find_bad_prefix` searches the pairs of a state of the graph and one of the
-//! automaton, breadth-first.
+//! For `always(implies(p, always(p)))`, that is a path on which `p` is true and later false. After a bad
+//! prefix, the automaton of the formula's violations is in a universal state, which accepts every
+//! continuation. So `find_bad_prefix` searches the pairs of a state of the graph and one of the automaton,
+//! breadth-first.
 //!
 //! Each finite path can be extended to a fair run, so fairness plays no part, and the state graph need not be
 //! complete. In the last state of a path, some propositions are unknown, such as those about the next step.
 //! The path counts only if it is a bad prefix for all their values.
-//!
-//! A set of propositions is a `u64` with one bit for each. There are three kinds of proposition: a state
-//! predicate holds, an action is enabled, and an action is *taken* by the next step. `Factors` has the
-//! inputs: the state `graph`, whose first `initial_count` states are initial; the `automaton`, which starts
-//! in its state 0; and the `alphabet`, which gives the propositions of each state and step.
 
 use super::automaton::Moves;
 use super::product::Factors;
@@ -22,7 +16,7 @@ use crate::util::components::FilteredGraph;
 use crate::util::hashing::FastMap;
 use crate::util::memory::can_map;
 
-/// An initial state, and the steps from it as (tree, target) pairs. The *tree* identifies the action.
+/// An initial state, and the steps from it as (tree, target) pairs.
 pub struct BadPrefix {
     pub start: u32,
     pub steps: Vec<(u32, u32)>,
@@ -37,8 +31,8 @@ struct Node {
     origin: Option<(u32, u32)>,
 }
 
-/// Returns a shortest bad prefix. Its last state may be *unexpanded*, so that its steps are unknown. The
-/// state predicates of such a state are known only if its number is below `labelled`.
+/// Returns a shortest bad prefix. Its last state may be unexpanded. The state predicates of such a state are
+/// known only if its number is below `labelled`.
 pub fn find_bad_prefix(
     factors: Factors,
     labelled: u32,
@@ -90,8 +84,6 @@ impl PrefixSearch<'_> {
                 let tree = graph.tree(step);
                 let letter = state_letter | alphabet.letter_of_step(tree);
                 let moves = cache.entry((from, letter)).or_insert_with(|| automaton.moves(from, letter));
-                // The second item lists the subformulas that the move postpones. Only a search for cycles
-                // needs it.
                 for &(automaton_state, _) in &moves.targets {
                     let origin = Some((number, tree));
                     if self.visit(Node { state: graph.target(step), automaton_state, origin })? {

@@ -1,10 +1,10 @@
 //! Checks a temporal formula, by looking for a fair accepting cycle in the product of the state graph and an
 //! automaton.
 //!
-//! The automaton accepts the runs that violate the formula. A *node* of the product is a pair of a state of
-//! the graph and a state of the automaton. It has a step wherever the graph has one, and the automaton can
-//! read the propositions of that state and step. For the violations of "always eventually p", the automaton
-//! may move from 0 to 1 at any time, and stays there while p is false:
+//! The automaton accepts the runs that violate the formula. A node of the product is a pair of a state of the
+//! graph and a state of the automaton. It has a step wherever the graph has one, and the automaton can read
+//! the propositions of that state and step. For the violations of "always eventually p", the automaton may
+//! move from 0 to 1 at any time, and stays there while p is false:
 //!
 //! ```text
 //! graph     a -> b <-> c                        p holds only in a
@@ -16,18 +16,6 @@
 //!
 //! A run takes no stuttering step, unless it stutters forever in a state in which no fair action is enabled.
 //! So the product has no stuttering steps, and such an end of a run is recognized when its node is expanded.
-//!
-//! Terms:
-//!
-//! * A *tree* is the number of an action with its arguments, and each step has one. An action is *fair* if it
-//!   has weak or strong fairness.
-//! * A *letter* is the set of the propositions that are true at one point of a run, as a bit mask. Some are
-//!   about the state, and some about the step that leaves it. `Alphabet` computes both parts.
-//! * An *eventuality* is a subformula that must come true at some point. Each move of the automaton
-//!   *postpones* a set of them, also a bit mask. A cycle is *accepting* if none is postponed by all its
-//!   steps.
-//! * A *lasso* is a path, the *stem*, followed by a cycle that repeats forever.
-//! * A state of the graph is *unexpanded* if the model's search stopped there, so that its steps are unknown.
 
 use std::mem::take;
 
@@ -93,7 +81,6 @@ const BYTES_PER_STEP: u64 = 12;
 /// The number of nodes between two checks of the memory.
 const NODES_PER_CHECK: usize = 1 << 16;
 
-/// A state of the graph and one of the automaton.
 #[derive(Clone, Copy)]
 struct Node {
     state: u32,
@@ -106,7 +93,6 @@ struct Node {
 #[derive(Clone, Copy)]
 pub struct Factors<'a> {
     pub graph: &'a StateGraph,
-    /// Indexed by tree.
     pub fairness: &'a [Fairness],
     /// The number of initial states, which come first.
     pub initial_count: u32,
@@ -129,8 +115,7 @@ pub struct Product<'a> {
     graph: StateGraph,
     /// For each step, the eventualities that it postpones.
     postponed: Vec<u32>,
-    /// For each state of the automaton, whether it is *recurring*: it lies on an accepting cycle of the
-    /// automaton.
+    /// For each state of the automaton, whether it lies on an accepting cycle of the automaton.
     is_recurring: Vec<bool>,
     /// The first node at which an accepted fair run can stutter forever.
     stuttering: Option<u32>,
@@ -305,8 +290,6 @@ impl<'a> Product<'a> {
     }
 }
 
-/// The test that the search for fair cycles applies to a strongly connected component (`Scc`).
-///
 /// At the start of a cycle, all eventualities are unmet, and each step meets those that it does not postpone.
 /// A component is accepting if its steps together meet all. Steps that postpone 0b01 and 0b10 do so, since
 /// 0b01 & 0b10 = 0. In this block, `pending` is the mask of the unmet ones, and unrelated to `PendingStates`.

@@ -6,7 +6,6 @@
 //! a <--> b --finish--> c
 //! ```
 //!
-//! A *step* is the number of an edge of the state graph. Its *tree* is the number that identifies its action.
 //! An action is enabled in a state if it has a step from there.
 
 use std::ops::Range;
@@ -17,10 +16,9 @@ use super::pending::NONE;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
 
-/// A subgraph in which a run may stay forever. Its *nodes* are indices into `states`.
+/// A subgraph in which a run may stay forever. Its nodes are indices into `states`.
 pub struct Region<'a> {
     pub graph: &'a StateGraph,
-    /// The fairness of each action, indexed by tree.
     pub fairness: &'a [Fairness],
     pub states: &'a [u32],
     /// For each state of the graph, its node in the region, or `NONE`.
@@ -66,7 +64,6 @@ impl Region<'_> {
     }
 }
 
-/// A strongly connected component of a region.
 pub struct Scc<'a> {
     pub region: &'a Region<'a>,
     pub nodes: &'a [u32],

@@ -1,6 +1,6 @@
 //! Recoverability (AG EF): finds the states from which a goal is unreachable.
 //!
-//! In this graph, c and d are *stuck*. Fairness plays no part: a and b can reach the goal, though a run may
+//! In this graph, c and d are stuck. Fairness plays no part: a and b can reach the goal, though a run may
 //! circle between them forever.
 //!
 //! ```text

@@ -4,17 +4,7 @@
 //! bound is `term <= 2`, and that timeouts, which raise the term, are fair. If every fair run then leaves the
 //! bound, "eventually there is a leader" has no counterexample, but nothing was checked.
 //!
-//! `collect_evidence` finds the facts from which Python decides whether a property held only in that way. In
-//! "a request leads to a reply", the request is the *trigger* and the reply is the *goal*.
-//!
-//! A property is one of these. `Labels` has a property's flags `GOAL` and `TRIGGER` for each state.
-//!
-//! ```text
-//! Temporal(LeadsTo)             in every fair run, the goal holds at or after each trigger
-//! Temporal(AlwaysEventually)    in every fair run, the goal holds infinitely often
-//! Temporal(another FixedForm)   in every fair run, the goal holds at some point, or from some point on
-//! Recoverable                   from every state, some path leads to the goal
-//! ```
+//! `collect_evidence` finds the facts from which Python decides whether a property held only in that way.
 
 use super::fairness::{self, Fairness};
 use super::graph::{GOAL, Labels, StateGraph, TRIGGER};
@@ -36,7 +26,7 @@ pub struct Evidence {
 
 /// Collects the evidence for a property. `levels[d]` is the number of states at depth `d` or less.
 /// `has_fair_run` caches whether any fair run stays among the expanded states, which is the same for all
-/// properties. `fairness` says of each step whether fair runs must take it.
+/// properties.
 pub fn collect_evidence(
     graph: &StateGraph,
     fairness: &[Fairness],

@@ -24,7 +24,7 @@
 //!
 //! Python numbers the clients, operations, results and object states, and calls
 //! `LinearizabilityMonitor::step`. The effect of an event on a configuration is memoised, so an event costs
-//! one lookup per configuration.
+//! one lookup per configuration. `tables` has the containers for those numbers.
 
 mod tables;
 
@@ -120,8 +120,7 @@ pub struct LinearizabilityMonitor<S> {
     /// previous one is then abandoned. If false, such an invocation leads to `Misused`.
     may_crash: bool,
     states: ArcInterner<MonitorState>,
-    /// The sets of *open* operations: those that are invoked, and have not responded, failed or been
-    /// abandoned.
+    /// The sets of open operations: those that are invoked, and have not responded, failed or been abandoned.
     open_sets: ArcInterner<ClientMap>,
     configurations: ArcInterner<Configuration>,
     events: ArcInterner<ClientEvent>,

@@ -1,4 +1,4 @@
-//! Two containers for the monitor, which refers to all its values by consecutive numbers, their *ids*.
+//! Two containers for the monitor, which refers to all its values by consecutive ids.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -46,7 +46,6 @@ impl<T: Hash + Eq> ArcInterner<T> {
         self.items.len()
     }
 
-    /// Returns the id of an item, assigning one if it is new.
     pub fn intern(&mut self, item: T) -> u32 {
         if let Some(&id) = self.ids.get(&item) {
             return id;

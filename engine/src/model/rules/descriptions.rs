@@ -1,11 +1,8 @@
 //! What random walks need to know of each step of a model, besides its behaviour.
 //!
-//! The engine knows a method with fixed arguments, such as the delivery of a vote from s1 to s2, as a
-//! numbered decision *tree*. The tree holds *footprints*: what each recorded run of the method read and
-//! wrote. It does not say which method or which nodes those runs belong to.
-//!
-//! To slow down one node, to delay faults or to check liveness, a walk needs the tree's method, its nodes and
-//! its fairness. Python supplies them here. The delivery above has s2 as its `actor`, and s1 as its `peer`.
+//! To slow down one node, to delay faults or to check liveness, a walk needs the method, the nodes and the
+//! fairness of each tree, which Python supplies here. The delivery of a vote from s1 to s2 has s2 as its
+//! `actor`, and s1 as its `peer`.
 
 use serde::{Deserialize, Serialize};
 
@@ -33,8 +30,7 @@ pub struct StepPropositions {
     pub taken: Vec<u64>,
 }
 
-/// Tables that are indexed by tree. Python extends them as it adds trees, but only for *guided* walks: those
-/// that look for bugs, and do not merely learn footprints.
+/// Tables that are indexed by tree. Python extends them as it adds trees, but only for guided walks.
 #[derive(Default, Serialize, Deserialize)]
 pub struct TreeDescriptions {
     pub signatures: Vec<Signature>,

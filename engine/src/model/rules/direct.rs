@@ -1,18 +1,14 @@
-//! The results of direct runs: methods that Python ran on one state without recording a footprint.
+//! The results of direct runs.
 //!
-//! A footprint lists what a run has read, and so applies to all states that agree on that. If a method reads
-//! most of the state, its footprints are never reused, and Python runs it *directly* instead. The result is
-//! valid for that state only, so the table is keyed by whole states:
+//! If a method reads most of the state, its footprints are never reused, and Python runs it directly instead.
+//! The result is valid for that state only, so the table is keyed by whole states:
 //!
 //! ```text
 //! state [0, 5, 0, 2]  ->  tree 3: disabled;  tree 7: outcome 12
 //! ```
 //!
-//! A state is a number for each *slot* (variable). A *tree* is a number that identifies a method with its
-//! arguments; the name comes from the decision tree that holds the method's footprints. An *outcome* is a
-//! number that identifies the writes of a step. Keys and results are stored as varints, so they stay valid
-//! when the search changes how it packs slots into bits. The table is kept for the whole search, because
-//! traces and liveness checking expand states again.
+//! Keys and results are stored as varints, so they stay valid when the layout changes. The table is kept for
+//! the whole search, because traces and liveness checking expand states again.
 
 use std::hash::Hasher;
 use std::sync::Arc;
@@ -85,7 +81,6 @@ pub struct DirectResult {
     /// is the outcome of that step.
     pub step: Option<u32>,
     pub picks: Picks,
-    /// How the run ended: a guard was false, it has an outcome (for a predicate, 1 or 0), or it raised.
     pub leaf: Leaf,
 }
 
@@ -111,13 +106,13 @@ impl StateResults {
     }
 }
 
-/// The results of all direct runs.
 #[derive(Default, Serialize, Deserialize)]
 pub struct DirectTable {
     /// The trees that Python runs directly on a state that no footprint covers, in ascending order.
     pub trees: Vec<u32>,
-    /// The states, each after its length, and a *record* for each call of `add`. A record has the position of
-    /// the previous one with the same digest (or 0), that of its state, its number of results, and the results.
+    /// The states, each after its length, and a record for each call of `add`. A record has the position of
+    /// the previous one with the same digest (or 0), that of its state, its number of results, and the
+    /// results.
     bytes: Vec<u8>,
     /// By the digest of a state: the position of the last record. No record is at 0, since a state is there.
     last_records: FastMap<u64, usize>,

@@ -1,8 +1,7 @@
 //! Decision trees of footprints.
 //!
-//! A *footprint* records one run of a method: the values that it observed in the state, the alternative that
-//! it *picked* at each nondeterministic choice, and its result. A method is deterministic apart from those
-//! choices, so its footprints form a tree, with one path for each. Learning these two paths
+//! A method is deterministic apart from its choices, so its footprints form a tree, with one path for each.
+//! Learning these two paths
 //!
 //! ```text
 //! [(observation 0, value 3), (observation 1, value 7)]  ->  outcome 5
@@ -19,13 +18,8 @@
 //! ```
 //!
 //! `Forest::walk` follows the branches that a state's values select. If they are 3 and 7, it ends at outcome
-//! 5, which identifies the writes of the step. If they are 3 and 6, it ends at a *gap*. Python must then run
-//! the method on that state, and `Forest::learn` adds the new path.
-//!
-//! A state consists of *slots*, its variables, whose values are numbered from 0. An *observation* is one read
-//! of the state, such as the value of a slot or the size of a set. Its result is a small number too, and so
-//! can index the children of a node. An *outcome* is an entry of a table of writes that is kept outside the
-//! forest.
+//! 5. If they are 3 and 6, it ends at a gap. Python must then run the method on that state, and
+//! `Forest::learn` adds the new path.
 
 use serde::{Deserialize, Serialize};
 
@@ -93,7 +87,6 @@ pub enum Leaf {
     Raised(u32),
 }
 
-/// One node of a tree.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum Node {
     /// No run has reached this node yet.
@@ -150,12 +143,10 @@ pub struct Contradiction {
     pub actual: Option<i64>,
 }
 
-/// The decision tree of one method with fixed arguments.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Tree {
     pub kind: TreeKind,
     pub root: NodeId,
-    /// The number of footprints in the tree.
     pub footprints: u32,
 }
 
@@ -164,9 +155,8 @@ pub struct Tree {
 pub struct Forest {
     pub trees: Vec<Tree>,
     nodes: Vec<Node>,
-    /// The children of all nodes. Each `Children` is a slice of this table.
     children: Vec<NodeId>,
-    /// The number of footprints in all trees.
+    /// The total of all trees.
     pub footprints: u64,
 }
 
@@ -193,7 +183,6 @@ impl Forest {
         self.nodes[id as usize]
     }
 
-    /// Returns the observation at the root of a tree.
     pub fn first_observation(&self, tree: u32) -> Option<Observation> {
         match self.node(self.trees[tree as usize].root) {
             Node::Observe { observation, .. } => Some(observation),
@@ -321,7 +310,6 @@ impl Forest {
         }
     }
 
-    /// Creates the children of a choice with `arity` alternatives.
     fn new_choices(&mut self, arity: u32) -> Children {
         let start = self.children.len() as u32;
         for _ in 0..arity {

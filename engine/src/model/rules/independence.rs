@@ -1,8 +1,9 @@
 //! Independence of steps, for sleep sets (Godefroid, "Partial-Order Methods for the Verification of
 //! Concurrent Systems", 1996).
 //!
-//! Two steps are *independent* if neither writes a slot of the state that the other reads or writes. Both
-//! orders of them then lead to the same state, which the search needs to compute only once:
+//! In this file, a step is one footprint. Two steps are independent if neither writes a slot that the other
+//! reads or writes. Both orders of them then lead to the same state, which the search needs to compute only
+//! once:
 //!
 //! ```text
 //!     p --a--> q
@@ -11,10 +12,6 @@
 //!     v        v
 //!     s --a--> t
 //! ```
-//!
-//! A *slot* is one variable of the encoded state. Each method with its arguments has a numbered decision
-//! *tree*. A path of that tree is a *footprint*, the record of what one run of the method read and wrote, and
-//! ends in a *leaf*. In this module, a *step* is one such footprint.
 //!
 //! Let `s` be first reached from `p` by `b`, which is called the *last step* of `s`. Let `a` be a step of `s`
 //! that is independent of `b`, and has a lower tree number. Since `b` wrote nothing that `a` reads, `a` is a
@@ -30,7 +27,7 @@
 use super::forest::NodeId;
 use crate::util::bit_set::FixedBitSet;
 
-/// The number of a step.
+/// The number of a step's footprint.
 pub type StepId = u16;
 /// A step whose footprint is not recorded. It is independent of no step.
 pub const UNKNOWN_STEP: StepId = 0;
@@ -60,9 +57,7 @@ pub struct Independence {
     trees: Vec<u32>,
     /// For each node of the decision trees, the step whose footprint ends there.
     leaves: Vec<StepId>,
-    /// For each group, the steps that read it. A *group* is the slots that together encode a set, such as the
-    /// messages in flight. It gains a slot when the search finds a new possible member, and a step that reads
-    /// the whole set then depends on that slot too.
+    /// For each group, the steps that read it. They also depend on each slot that joins it later.
     group_readers: Vec<Vec<StepId>>,
     /// The slots that bounds (state constraints) observe. A step that writes one never sleeps: `q` in the
     /// diagram above may exceed the bound, and then is not expanded.
@@ -124,7 +119,6 @@ impl Independence {
         self.bounded = SlotMask::ALL;
     }
 
-    /// Returns the step whose footprint ends in a leaf.
     #[inline]
     pub fn step_at(&self, leaf: NodeId) -> StepId {
         self.leaves.get(leaf as usize).copied().unwrap_or(UNKNOWN_STEP)

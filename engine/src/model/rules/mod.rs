@@ -1,11 +1,7 @@
 //! The learned behaviour of a model: slots, observations, outcomes and decision trees.
 //!
-//! A *slot* is the smallest unit of state. Its values are numbered `0..size`, and 0 is the default. A
-//! *footprint* records one run of a Python method: what it *observed*, which alternative it *picked* at each
-//! nondeterministic choice, and its result. It applies to every state that gives the same observations.
-//!
-//! A *tree* holds the footprints of one method with fixed arguments. After two runs of
-//! `require(not self.done); self.done = True; self.count += 1`, it may be:
+//! A decision tree holds the footprints of one method with fixed arguments. After two runs of `require(not
+//! self.done); self.done = True; self.count += 1`, it may be:
 //!
 //! ```text
 //! the slot of `done`?
@@ -15,19 +11,15 @@
 //! +- 1: disabled
 //! ```
 //!
-//! An *outcome* is the effect of a step, and a *gap* is a branch that no run has taken yet. When a search
-//! meets a gap, Python runs the method and calls `RuleSet::learn`. Searches only read the trees.
+//! When a search meets a gap, Python runs the method and calls `RuleSet::learn`. Searches only read the
+//! trees. `RuleSet` holds all that is learned, and identifies each item by its index in a table.
 //!
-//! * `observation`: the ways to read a slot or a set, and to update a slot without reading it;
-//! * `forest`: the trees;
-//! * `direct`: the results of runs that recorded no footprint;
+//! * `observation`: the ways to read a slot or a set (a `Group` of slots), and to update a slot without
+//!   reading it;
+//! * `forest`: the decision trees;
+//! * `direct`: the results of direct runs;
 //! * `independence`: which footprints commute;
 //! * `descriptions`: the method, the nodes and the fairness of each tree, for random walks.
-//!
-//! `RuleSet` holds all of these. Each item is identified by its index in a table.
-//!
-//! A footprint's *path* is a list of (label, value). A label from 0 on is the id of an observation, and a
-//! negative label is a choice. The path ends in a *leaf*: disabled, an exception, or `Leaf::Outcome`.
 
 mod descriptions;
 mod direct;
@@ -52,7 +44,6 @@ use serde::{Deserialize, Serialize};
 use crate::model::symmetry::Symmetry;
 use crate::util::hashing::{FastMap, FxHasher};
 
-/// The smallest unit of state: one variable, or the presence of one set element or message.
 #[derive(Serialize, Deserialize)]
 pub struct Slot {
     /// Its values are `0..size`.
@@ -63,8 +54,7 @@ pub struct Slot {
     pub observers: Vec<u32>,
 }
 
-/// The effect of a step: constant writes, and then blind updates in order. A *blind update* applies a
-/// function to a slot that the method has not read.
+/// The effect of a step: constant writes, and then blind updates in order.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Outcome {
     /// (slot, value) pairs.
@@ -106,9 +96,7 @@ pub const NO_TREE: u32 = u32::MAX;
 #[derive(Default, Serialize, Deserialize)]
 pub struct RuleSet {
     pub slots: Vec<Slot>,
-    /// A *group* is the slots that encode one set, with one slot for each possible element.
     pub groups: Vec<Group>,
-    /// A *view* is a function of one slot, such as `count >= 2`, that a method has observed.
     pub views: Vec<View>,
     pub blind_updates: Vec<BlindUpdate>,
     pub observations: Vec<Observation>,
@@ -127,14 +115,12 @@ pub struct RuleSet {
     /// The outcomes of refinement mappings, which write the slots of the abstract model. An outcome may be in
     /// both lists.
     pub mapping_outcomes: UsedOutcomes,
-    /// A log of the slots whose *triggers* are outdated. A slot's triggers say which trees to evaluate again
-    /// when the slot changes, and which trees its new value decides alone. They become outdated when a new
-    /// tree observes the slot, or a new footprint depends on it alone.
+    /// A log of the slots whose `Triggers` are outdated, because a new tree observes the slot, or a new
+    /// footprint depends on it alone.
     pub changed_slots: Vec<u32>,
     /// Incremented whenever a slot or group is added or grows. A search can thus cheaply detect that its
-    /// layout, the packing of the slots into bits, is outdated.
+    /// layout is outdated.
     pub growth_count: u64,
-    /// The symmetry group, if symmetry reduction is on.
     pub symmetry: Option<Symmetry>,
     /// Digests of the learned footprints and blind updates, in order, for checkpoints; `None` if they are not
     /// recorded.
@@ -152,7 +138,6 @@ impl RuleSet {
         self.slots.len() as u32 - 1
     }
 
-    /// Raises the number of a slot's values to `size`.
     pub fn grow_slot(&mut self, slot: u32, size: u32) {
         let current = &mut self.slots[slot as usize].size;
         if size > *current {
@@ -194,7 +179,6 @@ impl RuleSet {
         }
     }
 
-    /// Returns the id of an observation. Equal observations have equal ids.
     pub fn intern_observation(&mut self, observation: Observation) -> u32 {
         *self.observation_ids.entry(observation).or_insert_with(|| {
             self.observations.push(observation);
@@ -202,7 +186,6 @@ impl RuleSet {
         })
     }
 
-    /// Returns the id of an outcome. Equal outcomes have equal ids.
     pub fn intern_outcome(&mut self, outcome: Outcome) -> u32 {
         if let Some(&id) = self.outcome_ids.get(&outcome) {
             return id;
@@ -230,7 +213,6 @@ impl RuleSet {
         footprints
     }
 
-    /// Returns the slots that an outcome writes or updates.
     pub fn written_slots(&self, outcome: u32) -> Vec<u32> {
         let outcome = &self.outcomes[outcome as usize];
         let updated =
@@ -289,7 +271,6 @@ impl RuleSet {
             .for_each(|&(before, after)| self.blind_updates[update_id as usize].define(before, after));
     }
 
-    /// Records a digest of `content`, if digests are being recorded.
     fn record_digest<T: Hash>(&mut self, tree: u32, content: impl FnOnce(&RuleSet) -> T) {
         if let Some(mut digests) = self.digests.take() {
             digests.push((tree, BuildHasherDefault::<FxHasher>::default().hash_one(content(self))));
@@ -348,8 +329,7 @@ impl RuleSet {
         }
     }
 
-    /// Adds the outcome of a step or mapping to the used ones, which searches compile to edits of packed
-    /// states.
+    /// Adds the outcome of a step or mapping to the used ones, which searches compile to patches.
     pub fn mark_used(&mut self, tree: u32, leaf: Leaf) {
         match (leaf, self.forest.trees[tree as usize].kind) {
             (Leaf::Outcome(outcome), TreeKind::Step) => self.step_outcomes.add(outcome),
@@ -358,13 +338,11 @@ impl RuleSet {
         }
     }
 
-    /// Sets the trees whose methods Python runs on each state, without recording footprints. They must be
-    /// sorted.
+    /// `trees` must be sorted.
     pub fn set_direct_trees(&mut self, trees: &[u32]) {
         self.direct.trees = trees.to_vec();
         if trees.iter().any(|&tree| self.forest.trees[tree as usize].kind == TreeKind::Bound) {
-            // A bound is a condition that a state must meet to be expanded. Without footprints, the slots
-            // that it reads are unknown, so `Independence` must assume that it reads all.
+            // Without footprints, the slots that a bound reads are unknown.
             self.independence.bound_all_slots();
         }
     }
@@ -372,8 +350,6 @@ impl RuleSet {
     /// Records which slots a newly learned footprint of a step reads and writes, for `Independence`.
     fn record_accesses(&mut self, tree: u32, path: &[PathEntry], outcome: u32) {
         let leaf = self.forest.follow(tree, path);
-        // `Independence` calls each footprint a step, and identifies it by the node of its leaf. If it has an
-        // id for this one, the accesses are recorded already.
         if self.independence.step_at(leaf) != UNKNOWN_STEP {
             return;
         }
@@ -432,7 +408,6 @@ impl RuleSet {
         }
     }
 
-    /// Adds a tree to the observers of all slots that an observation depends on.
     fn add_tree_observer(&mut self, observation: Observation, tree: u32) {
         match observation {
             Observation::Slot(slot) => self.add_observer(slot, tree),

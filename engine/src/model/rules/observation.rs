@@ -1,8 +1,7 @@
 //! Observations (the ways in which a method can read the state) and blind updates.
 //!
-//! A state consists of *slots*, such as one for each variable, whose values are numbered from 0. The engine
-//! reuses a run of a method for every state in which it would observe the same, so the less an observation
-//! reveals, the more states the run covers:
+//! The engine reuses a run of a method for every state in which it would observe the same, so the less an
+//! observation reveals, the more states the run covers:
 //!
 //! ```text
 //! Python                recorded as
@@ -40,8 +39,7 @@ pub enum Observation {
 #[derive(Default, Serialize, Deserialize)]
 pub struct Group {
     pub slots: Vec<u32>,
-    /// The numbers of the decision trees that observe the group. Such a tree caches the runs of one method,
-    /// and branches on their observations.
+    /// The trees that observe the group.
     pub observers: Vec<u32>,
 }
 
@@ -69,7 +67,6 @@ impl BlindUpdate {
         self.table[before as usize] = after;
     }
 
-    /// Returns the number of defined entries.
     pub fn defined_count(&self) -> usize {
         self.table.iter().filter(|&&after| after != UNDEFINED).count()
     }

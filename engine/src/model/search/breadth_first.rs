@@ -9,21 +9,11 @@
 //! level 2: states 4..9     expanding them stores nothing: the search is exhausted
 //! ```
 //!
-//! A `StateBackend` does the work on a level, one *window* (a part of it) at a time. Between windows, this
-//! module checks for a *finding*, which is a violation or an exception, and for limits. If the search has a
-//! *journal*, the file from which a later process can resume it, the module also writes checkpoints. A
-//! `Session` connects the search to Python, which runs the model's methods.
+//! A `StateBackend` does the work on a level, one window at a time. Between windows, this module checks for a
+//! finding and for limits, and writes checkpoints to the journal.
 //!
 //! The first finding has a shortest trace, with one exception. The trace to an invalid step is one step
 //! longer than that to its state, so after such a finding the rest of the level is still checked.
-//!
-//! `Levels` holds the progress, and is what a checkpoint saves. This module starts each level, which appends
-//! to `ends`: `[1, 4, 9]` above. `StateBackend::advance` sets `finding`, adds to the counts in `tally`, and
-//! moves two marks: the states below `checked` have had their properties checked, and those below `expanded`
-//! have their successors stored.
-//!
-//! The *rules* are what the engine has learned of the model's methods. A state beyond one of the model's own
-//! bounds is *pruned*: stored, but neither expanded nor counted.
 
 use std::error::Error;
 use std::hash::{BuildHasher, BuildHasherDefault};
@@ -50,8 +40,8 @@ pub trait StateBackend: Send {
         kind: RecordKind,
         record: &mut Record,
     ) -> Result<(), SearchError>;
-    /// Processes at least one more window of the current level, stopping early at a finding. `mode` says
-    /// whether to store successors, or only to check the states.
+    /// Processes at least one more window of the current level, stopping early at a finding, and records the
+    /// progress in `levels`. `mode` says whether to store successors, or only to check the states.
     fn advance(
         &mut self,
         session: &mut Session,
@@ -64,14 +54,11 @@ pub trait StateBackend: Send {
     }
     /// Loads all states into the memory of the session's store, so that any successor can be looked up.
     fn load_into_memory(&self, session: &mut Session) -> Result<(), SearchError>;
-    /// Returns the number of stored states.
     fn len(&self, space: &StateSpace) -> u64;
     /// Returns the number of states that a range of stored states represents. With symmetry reduction, each
     /// represents its whole orbit.
     fn count_represented(&self, space: &StateSpace, states: Range<u64>) -> u64;
-    /// Returns the memory that the states use.
     fn bytes(&self, space: &StateSpace) -> u64;
-    /// Returns a state, as the value of each slot (variable).
     fn values(&self, space: &StateSpace, state: u64) -> Vec<u32>;
     /// Returns the state from which `state` was discovered; `None` for an initial state.
     fn parent(&self, state: u64) -> Option<u64>;
@@ -150,8 +137,8 @@ impl BreadthFirst {
     /// Replays the journal of an earlier process, if there is one.
     fn replay_journal(&mut self, session: &mut Session) -> Result<(), SearchError> {
         let Some(mut journal) = session.journal.take() else { return Ok(()) };
-        // The replay compares the digests (hashes) of the rules that it learns with those in the
-        // journal. Rules from before the search are not in the journal, so their digests are discarded.
+        // The replay compares the digests of the rules that it learns with those in the journal. Rules from
+        // before the search are not in the journal, so their digests are discarded.
         session.take_digests();
         self.update_progress(session);
         while let Some((kind, mut record)) = journal.next_replay_record()? {
@@ -161,8 +148,6 @@ impl BreadthFirst {
                     self.backend.replay_record(session, kind, &mut record)?
                 }
                 RecordKind::Checkpoint => {
-                    // On a record that is being read, `serialize` overwrites `levels` with the saved
-                    // progress.
                     let model = self.levels.model_digest;
                     self.levels.serialize(&mut session.reached_goals, &mut record);
                     if self.levels.model_digest != model {
@@ -338,9 +323,8 @@ impl BreadthFirst {
     }
 }
 
-/// Hashes everything that determines the result of a search, except what the methods do. The replay of the
-/// journal checks that separately. If a refinement is checked, the *abstract* model, which is the one being
-/// refined, is included.
+/// Hashes everything that determines the result of a search, including the abstract model of a refinement,
+/// except what the methods do. The replay of the journal checks that separately.
 fn model_digest(session: &Session, initial: &[Vec<u32>]) -> u64 {
     let structure_digests: Vec<u64> = session.structure_digests().collect();
     let abstract_space = session.refinement.iter().map(|refinement| &refinement.space);

@@ -1,21 +1,9 @@
 //! Queries for direct runs, and the choice between them and tracked runs.
 //!
-//! The engine caches each method (with fixed arguments) in a decision *tree*. A *miss* is a state that a tree
-//! does not cover, so that Python must run the method. It can do so in two ways:
-//!
-//! * A *tracked* run records what the method reads, and extends the tree for all states that agree on that.
-//! * A *direct* run is cheaper, but gives a result for this state only. It suits a method that reads so much
-//!   that its tracked runs are seldom reused, such as an invariant over all logs.
-//!
-//! The search works in *rounds*. In each, *tasks* expand their shares of the states, and collect *queries*
-//! for Python about what they lack. After a round, `Session::plan` lets Python choose the *direct trees*,
-//! whose misses get direct runs from then on. `Session::answer_direct` has Python make those runs, grouped by
-//! state so that each state is decoded once. The tasks find the results in the next round.
-//!
-//! The `host` is the interface to Python. A run ends in a `Leaf`: a guard was false, the method raised, or it
-//! has an *outcome*. For a step, that is the number of its effect on the state, and for a predicate 1 or 0. A
-//! *step property* is a predicate on the states before and after a step. The *journal* records the queries,
-//! so that a search can be resumed from a checkpoint by repeating them.
+//! A direct run suits a method that reads so much that its footprints are seldom reused, such as an invariant
+//! over all logs. After each round, `Session::plan` lets Python choose the *direct trees*, whose misses get
+//! direct runs from then on. `Session::answer_direct` has Python make those runs, grouped by state so that
+//! each state is decoded once. The tasks find the results in the next round.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -27,7 +15,7 @@ use crate::model::rules::{DirectResult, Leaf, StateKey, TreeKind};
 use crate::util::hashing::{FastMap, FxHasher};
 use crate::util::records::Record;
 
-/// The number of runs that Python makes between two *polls*, which check the limits and signals.
+/// The number of runs that Python makes between two checks of the limits and signals.
 const RUNS_PER_POLL: usize = 2048;
 /// Fewer batches are not divided among processes.
 const MIN_SHARED_BATCHES: usize = 3;
@@ -80,7 +68,6 @@ impl DirectQueries {
         self.queries.is_empty() && self.new_trees.is_none()
     }
 
-    /// Returns the query about a state, which is added if there is none.
     fn query_for(&mut self, state: StateKey) -> &mut DirectQuery {
         // Consecutive requests often concern one state, which then needs no lookup.
         if self.queries.last().is_some_and(|last| last.state == state) {
@@ -121,7 +108,6 @@ impl DirectQueries {
         }
     }
 
-    /// Writes the queries to a record of the checkpoint journal, or reads them from one.
     pub fn serialize(&mut self, record: &mut Record) {
         let mut changes_trees = self.new_trees.is_some();
         record.serialize_number(&mut changes_trees);
@@ -155,7 +141,6 @@ impl Session<'_> {
     /// The choice becomes part of the queries, so that a resumed search replays it without choosing again.
     pub(super) fn plan(&mut self, queries: &mut Queries) -> Result<(), SearchError> {
         let missed: Vec<u32> = queries.misses.iter().map(|miss| miss.tree).collect();
-        // `window_end` is the size of the search so far. Without a plan, all misses get tracked runs.
         let Some(mut plan) = self.host.plan(self.window_end, missed)? else { return Ok(()) };
         let mut is_tracked = plan.is_tracked.into_iter();
         queries.misses.retain(|_| is_tracked.next() != Some(false));
@@ -214,9 +199,7 @@ impl Session<'_> {
         for (query, results) in batch.iter().zip(results) {
             for result in results {
                 let is_step = rules.forest.trees[result.tree as usize].kind == TreeKind::Step;
-                // `check_leaf` rejects an outcome that is invalid for the tree. `mark_used` adds that of a
-                // step to `step_outcomes`, which the search compiles. So an outcome that is there already
-                // needs neither.
+                // An outcome that is in `step_outcomes` has been checked and marked already.
                 if matches!(result.leaf, Leaf::Outcome(id) if !(is_step && rules.step_outcomes.contains(id)))
                 {
                     rules.check_leaf(result.tree, result.leaf)?;
@@ -224,7 +207,6 @@ impl Session<'_> {
                 }
                 if rules.digests.is_some() {
                     let outcome = rules.outcome_of(result.tree, result.leaf);
-                    // `picks` has the alternative that the run took at each nondeterministic choice.
                     (&result.picks, result.leaf, outcome).hash(hashers.entry(result.tree).or_default());
                 }
             }

@@ -1,9 +1,9 @@
 //! The checkpoint journal, from which another process can resume a search.
 //!
-//! The stored states consist of numbers, and only the Python process knows which value each number stands
-//! for. Those values are not saved. The journal instead records the *queries*: the requests that Python run a
-//! method on a state. A resumed search repeats the same queries in the same order, and so assigns the same
-//! numbers to the same values. Digests (hashes) of the replies detect a changed model.
+//! The stored states consist of value codes, and only the Python process knows which value each code stands
+//! for. Those values are not saved. The journal instead records the queries. A resumed search repeats the
+//! same queries in the same order, and so assigns the same codes to the same values. Digests of the replies
+//! detect a changed model.
 //!
 //! The file is a sequence of records, in the order of the events:
 //!
@@ -16,22 +16,9 @@
 //! A release that numbers the values in another way cannot replay the journal. It can still get the size of
 //! each level from `read_level_sizes`, and compare a new search with them.
 //!
-//! The *store* is the set of visited states. It has several append-only tables: the last has one key for each
-//! state, and the others have the parts that states share. A `States` record holds only the keys that were
-//! added since `Journal::written`. The search calls these methods, each after the event has happened:
-//!
-//! ```text
-//! event                                  method             effect on `written`
-//! Python has replied to queries          write_queries      the current sizes
-//! new states were stored                 write_states       the current sizes
-//! states were found on disk and removed  write_duplicates   the current size of the last table
-//! all states were re-encoded             write_grouping     the current sizes
-//! a checkpoint is due                    write_checkpoint   none
-//! ```
-//!
-//! To resume, the search calls `open`, applies each `next_replay_record`, and then calls `mark_written`.
-//! A `serialize` function works in both directions: it appends its arguments to a record that is being
-//! written, and assigns them from one that is being read. That is why they are `mut` even for writing.
+//! The store's tables only grow, so a `States` record holds only the keys that were added since
+//! `Journal::written`. Each `write_` method is called after its event has happened. To resume, the search
+//! calls `open`, applies each `next_replay_record`, and then calls `mark_written`.
 
 use std::error::Error;
 use std::path::Path;
@@ -51,23 +38,19 @@ use crate::util::records::{Record, RecordReader, RecordWriter};
 /// The type of a journal record. Its position in this list is stored in files, so new types go at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RecordKind {
-    /// Queries to Python, the digests of the replies, and then any queries for direct runs. An ordinary reply
-    /// serves all states that agree on what the method read, whereas a *direct* run serves only one state.
+    /// Queries to Python, the digests of the replies, and then any queries for direct runs.
     Queries,
     /// Additions to the store.
     States,
-    /// Flags for the newest states that turned out to be on disk already. A search that is short of memory
-    /// moves states to disk, and compares new states with those only from time to time.
+    /// Flags for the newest states that turned out to be on disk already.
     Duplicates,
     /// The progress of the search. Records after the last checkpoint are discarded on resume.
     Checkpoint,
-    /// A new bit layout that compresses better: it says which variables go into which part of a state. Files
-    /// of format version 1 have no such record.
+    /// A new layout that compresses better. Files of format version 1 have no such record.
     Grouping,
 }
 
 impl RecordKind {
-    /// Builds a record of this type; `fill` writes its content.
     pub fn build_record(self, fill: impl FnOnce(&mut Record)) -> Record {
         let mut record = Record::default();
         record.serialize_number(&mut (self as u32));
@@ -88,7 +71,6 @@ impl RecordKind {
     }
 }
 
-/// A journal that is open for appending.
 pub struct Journal {
     records: RecordWriter,
     /// The records of an earlier process that have not been replayed yet.
@@ -112,7 +94,6 @@ impl Journal {
         Ok(Journal { records, replay, written: Vec::new(), interval, last_checkpoint: Instant::now() })
     }
 
-    /// Returns the next record of an earlier process.
     pub fn next_replay_record(&mut self) -> io::Result<Option<(RecordKind, Record)>> {
         let Some(reader) = &mut self.replay else { return Ok(None) };
         Ok(reader.next()?.map(|mut record| (RecordKind::read(&mut record), record)))
@@ -136,7 +117,6 @@ impl Journal {
         self.records.write(&queries)
     }
 
-    /// Writes the states that were just added to the store.
     pub fn write_states(&mut self, space: &mut StateSpace, new_states: &mut NewStates) -> io::Result<()> {
         let written = std::mem::take(&mut self.written);
         let record = RecordKind::States.build_record(|record| {
@@ -153,8 +133,8 @@ impl Journal {
         mut duplicates: Vec<bool>,
         space: &StateSpace,
     ) -> io::Result<()> {
-        // The removal shrinks only the last table, whose keys are the *roots*. `mark_written` would be wrong:
-        // the other tables may already hold parts of the next states, which still have to be written.
+        // The removal shrinks only the last table, that of the roots. `mark_written` would be wrong: the
+        // other tables may already hold parts of the next states, which still have to be written.
         if let Some(root_count) = self.written.last_mut() {
             *root_count = space.store.len();
         }
@@ -179,7 +159,6 @@ impl Journal {
         self.written = space.store.sizes();
     }
 
-    /// Returns whether it is time for a checkpoint.
     pub fn is_checkpoint_due(&self) -> bool {
         self.last_checkpoint.elapsed() >= self.interval
     }
@@ -209,14 +188,11 @@ pub fn read_level_sizes(path: &Path) -> io::Result<Vec<u64>> {
     Ok(levels.sizes())
 }
 
-/// Writes or reads the duplicate flags of the states from number `first` on.
 pub fn serialize_duplicates(first: &mut usize, duplicates: &mut Vec<bool>, record: &mut Record) {
     record.serialize_number(first);
     record.serialize_list(duplicates, |is_duplicate, record| record.serialize_number(is_duplicate));
 }
 
-/// Writes or reads the digests of replies. Each comes with its *tree*: the number of the method, with its
-/// arguments, that was run.
 pub fn serialize_digests(digests: &mut Vec<RuleDigest>, record: &mut Record) {
     record.serialize_list(digests, |(tree, digest), record| {
         record.serialize_number(tree);
@@ -227,7 +203,7 @@ pub fn serialize_digests(digests: &mut Vec<RuleDigest>, record: &mut Record) {
 /// The model behaves differently than when the search began.
 #[derive(Default, Debug)]
 pub struct ModelChanged {
-    /// The number of the method, with its arguments, whose behaviour differs, if known.
+    /// The tree whose behaviour differs, if known.
     pub tree: Option<u32>,
     /// The text of the exception that the model raised; empty if there was none.
     pub error_text: String,

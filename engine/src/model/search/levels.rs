@@ -3,15 +3,8 @@
 //! States are numbered in order of discovery, so a level is a range of numbers. If `Levels::ends` is
 //! `[1, 4, 9]`, the levels are `0..1`, `1..4` and `4..9`, and the last is the current one.
 //!
-//! A level is processed in *windows*: ranges of states that are all expanded before their successors are
-//! stored. A window is split into *blocks*, which run in parallel. `merge_blocks` then adds up their results
-//! in the order of their states, up to the first *finding* (a violation or an exception). So the result does
-//! not depend on which block finished first.
-//!
-//! A *goal* is a condition that the model should be able to reach. Like every method of the model, it is
-//! identified by the number of its decision *tree*. A *bound* is the model's own limit on its states: a state
-//! that exceeds it is stored, but not expanded (*pruned*). The `Session` holds what the whole search shares,
-//! such as the stored states and the *journal*, the file from which a search can be resumed.
+//! The blocks of a window run in parallel. `merge_blocks` then adds up their results in the order of their
+//! states, up to the first finding. So the result does not depend on which block finished first.
 
 use std::ops::Range;
 use std::time::{Duration, Instant};
@@ -25,7 +18,6 @@ use crate::model::expand::TreeSet;
 use crate::util::records::Record;
 
 pub struct Levels {
-    /// The counts so far, such as those of transitions and of pruned states.
     pub tally: Tally,
     /// The goals that were reached, as (tree of the goal, first state) pairs.
     pub goals: Vec<(u32, i64)>,
@@ -92,12 +84,10 @@ impl Levels {
         }
     }
 
-    /// Returns whether the current level holds the initial states.
     pub fn is_initial(&self) -> bool {
         self.ends.len() == 1
     }
 
-    /// Returns the states of the current level.
     pub fn current_level(&self) -> Range<u64> {
         let last = self.ends.len() - 1;
         last.checked_sub(1).map_or(0, |previous| self.ends[previous])..self.ends[last]
@@ -171,7 +161,6 @@ impl Levels {
         }
     }
 
-    /// Writes the progress to a record, or reads it from one.
     pub fn serialize(&mut self, reached_goals: &mut TreeSet, record: &mut Record) {
         record.serialize_number(&mut self.model_digest);
         self.tally.serialize(record);

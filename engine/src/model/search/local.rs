@@ -1,29 +1,17 @@
 //! The single-machine backend of breadth-first search: all states are in one store, in memory or on disk.
 //!
-//! The search calls `advance` for each *window*, a range of states of the current level. That does the
-//! following:
+//! For each window, `advance` does the following:
 //!
 //! 1. It splits the window into blocks, which threads check and expand while the store is read-only.
 //! 2. It collects the successors that are not in memory, in the order of their parents and steps.
-//! 3. If memory is short, it *spills* old states to disk.
-//! 4. It stores the new states with their parents, and writes them to the checkpoint journal.
+//! 3. If memory is short, it spills old states to disk.
+//! 4. It stores the new states with their parents, and writes them to the journal.
 //!
 //! Because of the order in 2, the state numbers, the counts and the first violation are those of a sequential
 //! search, for any number of threads.
 //!
 //! Step 2 does not read the disk, so a new state may be a duplicate of a spilled one. `deduplicate` removes
 //! those, at the latest when the level ends.
-//!
-//! States are numbered in order of discovery. A *root* is the 64 bits that identify a state in the store, and
-//! the roots fall into three ranges:
-//!
-//! ```text
-//! 0            archived()               deduplicated()                       len()
-//! | on disk    | in memory, distinct    | in memory, perhaps also on disk    |
-//! ```
-//!
-//! `Levels` has the progress: the states below `checked` have had their properties checked, and those below
-//! `expanded` have their successors stored. A `Grouping` says which variables are packed together.
 
 use std::ops::Range;
 
@@ -45,17 +33,14 @@ use crate::util::records::Record;
 
 #[derive(Default)]
 pub struct LocalBackend {
-    /// For each state, the one from which it was first reached.
     parents: Parents,
     /// The new successors of the current window, between steps 2 and 4.
     new_states: NewStates,
     last_steps: LastSteps,
-    /// Decides when to look for a better grouping.
     regrouping: RegroupingSchedule,
 }
 
 impl StateBackend for LocalBackend {
-    /// Takes over the initial states, which are in the store already, and have no parents.
     fn begin(&mut self, session: &mut Session) -> Result<(), SearchError> {
         (0..session.space.store.len()).for_each(|_| self.parents.push(None));
         let threads = session.thread_count();
@@ -63,8 +48,6 @@ impl StateBackend for LocalBackend {
         Ok(())
     }
 
-    /// Repeats a change from the journal: a removal of duplicates, a new grouping, or else a window's new
-    /// states. The `serialize` functions work in both directions, and here read from the record.
     fn replay_record(
         &mut self,
         session: &mut Session,
@@ -89,7 +72,6 @@ impl StateBackend for LocalBackend {
         self.spill_replayed_states(session)
     }
 
-    /// Processes the next window. Unless `mode` is `Expand`, it only checks the states, and stores nothing.
     fn advance(
         &mut self,
         session: &mut Session,
@@ -248,11 +230,11 @@ impl LocalBackend {
         }
     }
 
-    /// Records the step by which each new state was reached, for its sleep set (see `LastSteps`).
+    /// Records the step by which each new state was reached, for its sleep set.
     ///
     /// Nothing is recorded in three cases. States at the depth limit are not expanded. With a `@view`, the
-    /// state `q` on which a sleep set relies may be merged with another, and left unexpanded. And once states
-    /// are on disk, the removal of duplicates changes the numbers of states.
+    /// sibling state on which a sleep set relies may be merged with another, and left unexpanded. And once
+    /// states are on disk, the removal of duplicates changes the numbers of states.
     fn record_last_steps(&mut self, session: &Session, levels: &Levels) {
         let store = &session.space.store;
         self.last_steps.discard_before(levels.checked as usize);
@@ -265,20 +247,14 @@ impl LocalBackend {
         }
     }
 
-    /// Records the parents of the new states.
     fn record_parents(&mut self) {
         self.new_states.parents.iter().for_each(|&parent| self.parents.push(Some(parent)));
     }
 }
 
-/// The step by which each state of the frontier was first reached. It determines the state's *sleep set*: the
-/// steps whose successors are known to be stored, and so need not be computed.
-///
-/// Suppose that `s` was reached from `p` by the step `b`. Let `a` be a step that is independent of `b`, and
-/// comes before it in the order of steps. Then `a` led from `p` to a state `q` that is expanded before `s`.
-/// Taking `b` in `q` gives the same state as taking `a` in `s`, so `a` is in the sleep set of `s`.
-///
-/// It covers a range of consecutive states. Any other state has an empty sleep set, which only costs time.
+/// The step by which each state of the frontier was first reached, which determines its sleep set (see
+/// `Independence`). It covers a range of consecutive states. Any other state has an empty sleep set, which
+/// only costs time.
 #[derive(Default)]
 pub struct LastSteps {
     /// The number of the state of `steps[0]`.

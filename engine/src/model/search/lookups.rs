@@ -1,13 +1,9 @@
 //! Batched lookups of successors in the store.
 //!
 //! A thread passes each state and its steps to `LookupBatch::take_steps`. The result is a list of
-//! *candidates*: the successors that are not among the states in memory. Threads only read the store, so a
-//! later phase removes the remaining duplicates and inserts the candidates.
-//!
-//! The store identifies a state by 64 bits, its *root*. A state of one word is its own root. A larger one is
-//! a binary tree with *leaves* of two words, whose nodes have ids; its root is the pair of the ids of its
-//! halves. If the store lacks a node, the successor is certainly new, and the candidate describes that node
-//! instead.
+//! `Candidate`s. Threads only read the store, so `new_states` later removes the remaining duplicates and
+//! inserts the candidates. If the store lacks a node of a successor's binary tree, the successor is certainly
+//! new, and the candidate describes that node instead.
 //!
 //! Looking up a root misses the CPU cache twice: in the hash index, and at the key. So 64 successors wait,
 //! and `look_up` then takes them through three stages, each of which prefetches what the next one reads:
@@ -18,10 +14,6 @@
 //! 3. Compare the key.
 //!
 //! Branches would be mispredicted, so each stage selects its successors by a bit mask of their positions.
-//!
-//! The `Expander` holds the thread's current state, and applies a step's `outcome` (its writes) to it. The
-//! `Snapshot` has the store and the rules. With symmetry reduction, a successor is *canonicalized*: replaced
-//! by the representative of its *orbit*, the states that differ from it only by a permutation.
 
 use crate::model::expand::{
     Expander, MissingUpdate, Snapshot, Step, Successor, Target, edit_few_words, members,
@@ -48,7 +40,7 @@ pub struct Candidate {
     pub has_new_nodes: bool,
 }
 
-/// The successors of a block of states, which is one thread's unit of work.
+/// The successors of a block of states.
 #[derive(Default)]
 pub struct Successors {
     pub candidates: Vec<Candidate>,
@@ -84,8 +76,7 @@ impl LookupBatch {
         }
     }
 
-    /// Adds the successors of the expander's state, which has the number `parent`. Stops with an error if a
-    /// step has an update, such as `x += 1`, whose result for this value Python has not computed yet.
+    /// Adds the successors of the expander's state, which has the number `parent`.
     #[inline]
     pub fn take_steps(
         &mut self,
@@ -147,8 +138,7 @@ impl LookupBatch {
         Ok(())
     }
 
-    /// Adds the successor that the expander has just computed. `target` says whether it equals its parent
-    /// (`Same`), has only nodes that the store knows (`Root`), or is given by its words (`New`).
+    /// Adds the successor that the expander has just computed.
     pub fn add(
         &mut self,
         snapshot: &Snapshot,
@@ -175,8 +165,6 @@ impl LookupBatch {
     }
 
     /// Appends the new nodes of the successor at `position` to `Successors::new_nodes`. Returns their offset.
-    /// `ids` has the id of each node of its tree: the top is node 1, its halves are nodes 2 and 3, and so on.
-    /// A node that the store lacks has `NEW_NODE`.
     fn describe_new_nodes(
         &mut self,
         snapshot: &Snapshot,

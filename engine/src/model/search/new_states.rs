@@ -1,8 +1,6 @@
 //! The new states of one window, without duplicates and in the order of their parents and steps.
 //!
-//! A *window* is a range of states that threads expand in parallel, in *blocks*, while the store is
-//! read-only. Each block yields *candidates*: the successors that it did not find in memory. Two blocks may
-//! have the same one:
+//! Two blocks may have found the same successor:
 //!
 //! ```text
 //! block 0     x (from state 4), y (from state 7)
@@ -12,11 +10,6 @@
 //!
 //! `NewStates::collect` keeps the first of each. Its hash table is sized for the window, and so fits in the
 //! CPU cache.
-//!
-//! The *store* keeps each state as a binary tree, whose nodes it shares between states. A state's *root* is
-//! the pair of the ids of its two halves, so equal states have equal roots. A thread cannot compute the root
-//! if the store lacks some node. It then sets `has_new_nodes` and describes the missing nodes in `new_nodes`,
-//! and `collect` adds them.
 
 use std::cell::Cell;
 
@@ -34,7 +27,6 @@ const PREFETCH_DISTANCE: usize = 8;
 /// Buffers that are reused for every window.
 #[derive(Default)]
 pub struct NewStates {
-    /// The *root* of each new state: the 64 bits that identify it in the store.
     pub roots: Vec<u64>,
     /// For each root, the state from which it was first reached.
     pub parents: Vec<u32>,
@@ -77,7 +69,6 @@ impl NewStates {
         hash(root) as usize & (self.table.len() - 1)
     }
 
-    /// Adds a state, unless it is there already.
     #[inline]
     fn add(&mut self, root: u64, candidate: &Candidate) {
         let mask = self.table.len() - 1;
@@ -95,11 +86,9 @@ impl NewStates {
         self.table[position] = self.roots.len() as u32;
     }
 
-    /// Writes the parents to a record, or reads them from one. Each is stored as the difference from the
-    /// last.
-    ///
-    /// The same code serves both directions. When writing, `serialize_number` leaves `delta` unchanged, and
-    /// the parent gets its own value back. When reading, it replaces `delta` by the stored number.
+    /// Each parent is stored as the difference from the last. When writing, `serialize_number` leaves `delta`
+    /// unchanged, and the parent gets its own value back. When reading, it replaces `delta` by the stored
+    /// number.
     pub fn serialize_parents(&mut self, record: &mut Record) {
         let last = Cell::new(0_u32); // parents never decrease, so most deltas take one byte
         record.serialize_list(&mut self.parents, |parent, record| {

@@ -1,7 +1,7 @@
 //! Refinement checking: under the mapping, every step must be a step of the abstract model or change nothing
 //! there.
 //!
-//! The *mapping* computes a state of the abstract model from each concrete state, its *image*. For a commit
+//! The mapping computes a state of the abstract model from each concrete state, its image. For a commit
 //! protocol:
 //!
 //! ```text
@@ -11,13 +11,10 @@
 //! ```
 //!
 //! The abstract model is explored on demand. When a check first needs the steps from an image, the image is
-//! returned as a query. `Refinement::learn_steps` then *expands* it: it computes all its steps, with Python's
-//! help, and stores them. The worker threads only read them, in `check_step`.
+//! returned as a query. `Refinement::learn_steps` then computes all its steps, with Python's help, and stores
+//! them. The worker threads only read them, in `check_step`.
 //!
-//! The mapping consists of several decision *trees*, which record what its Python methods do. A leaf is
-//! usually an *outcome*: a list of writes to the abstract state's *slots* (variables). A state's *words* are
-//! its slots packed into bits by a *layout*, and become invalid when that changes. The `Expander` holds the
-//! current concrete state, and its successor by the step that is being examined.
+//! The mapping consists of several decision trees, whose outcomes write the slots of the abstract state.
 
 use std::collections::HashSet;
 use std::sync::{Arc, RwLock};
@@ -35,10 +32,8 @@ use crate::model::store::{Interner, PackedStates, pair};
 
 /// The abstract model, its states and steps explored so far, and the refinement mapping.
 pub struct Refinement {
-    /// The rules of the abstract model, and its states that are known so far.
     pub space: StateSpace,
-    /// The outcomes of the mapping, compiled to edits of the words of an abstract state. An edit keeps the
-    /// bits `keep` of one word, and sets `bits`.
+    /// The outcomes of the mapping, compiled for the abstract layout.
     patches: Patches,
     /// The numbers of the abstract initial states.
     initial: HashSet<u32>,
@@ -74,14 +69,12 @@ pub struct AbstractState {
 }
 
 impl AbstractState {
-    /// Returns the words if the state has not been expanded yet.
     pub fn into_unexpanded(self) -> Option<Vec<u64>> {
         self.expanded_number.is_none().then_some(self.words)
     }
 }
 
 impl Refinement {
-    /// Starts with the abstract initial states, each given as the value of each slot.
     pub fn new(mut space: StateSpace, initial: &[Vec<u32>]) -> Refinement {
         let mut numbers = HashSet::new();
         for values in initial {
@@ -122,7 +115,6 @@ impl Refinement {
     /// Returns the words of the abstract image of the current state.
     pub fn image(&self, snapshot: &Snapshot, expander: &Expander) -> Vec<u64> {
         let mut words = vec![0; self.space.layout.words];
-        // These are all the trees of the mapping.
         for &tree in &snapshot.affected.mappings {
             if let TreeResult::Leaf(Leaf::Outcome(outcome)) = expander.result(tree) {
                 self.assign(&mut words, outcome);
@@ -140,7 +132,6 @@ impl Refinement {
         AbstractState { words, expanded_number }
     }
 
-    /// Applies an outcome of the mapping to the words of an abstract state.
     fn assign(&self, words: &mut [u64], outcome: u32) {
         for edit in self.patches.edits_of(outcome) {
             let word = &mut words[edit.word as usize];
@@ -204,7 +195,6 @@ impl Refinement {
         Some(target.is_some_and(|to| self.steps.find(pair(number, to)).is_some()))
     }
 
-    /// Returns whether an abstract state is an initial one.
     pub fn is_initial(&self, words: &[u64]) -> bool {
         self.space.store.find(words).is_some_and(|number| self.initial.contains(&number))
     }
@@ -231,8 +221,7 @@ impl Refinement {
                 return Ok(layout_changed);
             }
             // The misses of symmetry checks (see `expand`) are computed from the other trees. Python supplies
-            // the remaining misses, and the `updates`: the results of writes such as `x += 1` for a new value
-            // of x.
+            // the rest.
             queries.resolve_symmetry_checks(
                 &mut self.space.rules.write().expect("rules are not poisoned"),
                 None,
@@ -252,8 +241,7 @@ impl Refinement {
         expander.add_new_trees(&snapshot);
         expander.move_to(&snapshot, from);
         expander.refresh_steps(&snapshot, &mut misses);
-        // Symmetry reduction of the concrete model is valid only if the abstract model is symmetric too. A
-        // `StepSymmetry` tree checks that exchanging two nodes does not change what a step does.
+        // Symmetry reduction of the concrete model is valid only if the abstract model is symmetric too.
         let is_asymmetric = |(tree, definition): (usize, &Tree)| {
             matches!(definition.kind, TreeKind::StepSymmetry(_)) && expander.violated.contains(tree as u32)
         };

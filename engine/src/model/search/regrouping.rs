@@ -1,8 +1,7 @@
 //! The choice of a bit layout in which the store compresses states well.
 //!
-//! The store cuts a state into *leaves* of 128 bits, combines them pairwise into a tree, and keeps each
-//! distinct leaf and inner *node* once. How much that saves depends on which slots (variables) share a leaf.
-//! Take two independent servers with 1,000 local states each:
+//! The store keeps each distinct leaf and inner node once. How much that saves depends on which slots share a
+//! leaf. Take two independent servers with 1,000 local states each:
 //!
 //! ```text
 //! one server in each leaf         1,000 + 1,000 distinct leaves
@@ -16,11 +15,6 @@
 //! 1. It orders the slots in two ways: by number, and so that those that a step uses together are close.
 //! 2. It cuts each order into two halves, where a sample of the states has the fewest distinct halves.
 //! 3. It takes the better result, if that saves at least a quarter of the estimated nodes.
-//!
-//! A `Layout` gives each slot a bit field in one of the state's 64-bit *words*. A layout of one word is
-//! *flat*: such states are stored whole, without a tree. When a slot gets more values than its field can
-//! hold, the layout changes, and the stored states are *re-encoded*. The *root* of a state's tree identifies
-//! that state.
 
 use super::space::StateSpace;
 use crate::model::layout::{Field, Grouping, Layout, NO_LEAF};
@@ -38,7 +32,7 @@ const MAX_WORDS: usize = 32;
 const SAMPLE_STATES: usize = 1 << 13;
 /// The most cuts that are tried in one order.
 const MAX_CUTS: usize = 96;
-/// The most footprints (the slots that one run of a step used) that determine an order.
+/// The most footprints that determine an order.
 const MAX_FOOTPRINTS: usize = 1 << 12;
 /// The bits of a leaf that are filled, if there are more than two leaves. The rest is room for the slots and
 /// values that the search finds later.
@@ -49,7 +43,6 @@ const FILLED_BITS_OF_TWO: u32 = 120;
 /// A one-word state that uses more bits than this has little room for new values.
 const NEARLY_FULL_BITS: u32 = 56;
 
-/// Decides when to look for a better layout.
 #[derive(Default)]
 pub struct RegroupingSchedule {
     /// The number of states when a better layout was last looked for.
@@ -82,7 +75,6 @@ impl RegroupingSchedule {
                 && (states >= ATTEMPT_FACTOR * self.stored_at_last_attempt
                     || (reencoded > 0 && !layout.is_grouped()))
         };
-        // A search that has moved states to disk keeps its layout.
         if !is_due || space.store.roots().archived() > 0 {
             return None;
         }
@@ -110,7 +102,7 @@ fn find_grouping(space: &StateSpace) -> Option<Grouping> {
     (layout.is_flat() || 4 * cost < 3 * sample.estimate_cost(&layout.grouping())).then_some(grouping)
 }
 
-/// Orders slots so that those of one footprint are close. Two slots are *neighbours* if a footprint has both.
+/// Orders slots so that those of one footprint are close. Two slots are neighbours if a footprint has both.
 /// The next slot is always the one with the largest share of its neighbours among the slots placed so far.
 fn order_by_adjacency(rules: &RuleSet, slots: &[u32]) -> Vec<u32> {
     let footprints = rules.dependencies();
@@ -218,8 +210,7 @@ impl Sample<'_> {
 
     /// Estimates the cost of the tree nodes below the roots with this grouping.
     fn estimate_cost(&self, grouping: &Grouping) -> usize {
-        // The tree is numbered like a binary heap: the root is 1, the parent of n is n / 2, and the leaves
-        // begin at `leaf_count`. Each node has one hash for each state of the sample.
+        // Each node of the binary tree has one hash for each state of the sample.
         let mut hashes = vec![vec![0; SAMPLE_STATES]; 2 * grouping.leaf_count];
         for (slot, &leaf) in (0..).zip(&grouping.leaf_of_slot).filter(|&(_, &leaf)| leaf != NO_LEAF) {
             self.add_slot(&mut hashes[grouping.leaf_count + leaf as usize], slot);

@@ -1,16 +1,4 @@
 //! The result of a search: why it ended, its finding and its counts.
-//!
-//! A *finding* is a violation, or an exception in the model. Everything is given as numbers, which Python
-//! translates: a *tree* stands for a method with its arguments, *picks* for the alternatives that a run took
-//! at its nondeterministic choices, and *values* for a state, with one number for each slot.
-//!
-//! * A *slot* is a variable, or a part of one such as an entry of a table.
-//! * A *bound* is a condition of the model that limits the search. A state that exceeds it is not expanded.
-//! * A *goal* is a condition that some state should satisfy, or that a liveness property requires.
-//! * An *orbit* is a set of states that differ only by a renaming of nodes. Symmetry reduction stores one
-//!   state of each.
-//! * A *walk* is one random run. Random walks are an alternative to the breadth-first search, whose *levels*
-//!   are the states at each depth.
 
 use std::time::Duration;
 
@@ -20,7 +8,6 @@ use crate::model::expand::StepCounts;
 use crate::util::budget::StopReason;
 use crate::util::records::Record;
 
-/// The reason why a search ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Termination {
     /// All reachable states within the bounds were visited.
@@ -98,7 +85,7 @@ pub struct Finding {
     pub tree: Option<u32>,
     /// The picks of that run.
     pub picks: Vec<u32>,
-    /// For `EveryStep`: the violated step property, a condition on the states before and after each step.
+    /// For `EveryStep`: the violated step property.
     pub property: Option<u32>,
     /// The number of the state in the session's store.
     pub state: u32,
@@ -143,7 +130,6 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// Writes the counts to a record of a checkpoint, or reads them from it, depending on the record.
     pub fn serialize(&mut self, record: &mut Record) {
         for number in [&mut self.transitions, &mut self.pruned, &mut self.at_depth_limit, &mut self.terminal]
         {
@@ -154,7 +140,6 @@ impl Tally {
         }
     }
 
-    /// Counts a transition of `tree` from a state whose orbit size is `weight`.
     #[inline]
     pub fn count_transition(&mut self, tree: u32, weight: u64) {
         self.transitions += weight;
@@ -165,8 +150,7 @@ impl Tally {
         increment(&mut self.categories, category, weight);
     }
 
-    /// Adds counts of steps. A state in which a tree has n > 0 transitions counts once in `counts.enabled`,
-    /// and n - 1 times in `counts.extra_branches`. So the transitions are the sum of the two.
+    /// The transitions are the sum of both counts of `StepCounts`.
     pub fn add_steps(&mut self, counts: &StepCounts) {
         add_elementwise(&mut self.enabled, &counts.enabled);
         for counts in [&counts.enabled, &counts.extra_branches] {
@@ -216,7 +200,6 @@ pub struct LivenessViolation {
 /// The results that only random walks have.
 #[derive(Clone, Default)]
 pub struct WalkReport {
-    /// The number of walks.
     pub count: u64,
     /// Whether the number of states is an estimate.
     pub is_estimate: bool,
@@ -226,7 +209,6 @@ pub struct WalkReport {
     pub is_unshortened: bool,
 }
 
-/// The result of a breadth-first search or of random walks.
 #[derive(Clone)]
 pub struct Report {
     pub stop: Termination,

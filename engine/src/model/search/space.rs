@@ -1,7 +1,6 @@
 //! The explicit state space: a model's rules together with its visited states.
 //!
-//! The *rules* are the decision trees that cache the model's methods, and Python extends them during a
-//! search. Most other fields of `StateSpace` are derived from them, such as the bit layout of states. So
+//! Python extends the rules during a search, and most other fields of `StateSpace` are derived from them. So
 //! after Python has run, `sync` must bring those fields up to date. `snapshot` then gives the worker threads
 //! read-only access to all of it.
 //!
@@ -13,20 +12,6 @@
 //! root     64 bits that identify the words in the store            0b110
 //! number   its position in the order of discovery                  17
 //! ```
-//!
-//! A step is given by its *tree*, which identifies the method and its arguments, and by its *picks*: the
-//! alternatives that it takes at nondeterministic choices. Its *outcome* is its writes. Properties have trees
-//! too, and a *goal* is a property that some reachable state should satisfy.
-//!
-//! The store compresses states: it cuts the words into *leaves*, and keeps each distinct leaf, and each pair
-//! of smaller parts, once. These shared parts are its *nodes*, and are unrelated to the decision trees.
-//!
-//! Two reductions store or expand fewer states:
-//!
-//! * With symmetry, the states that differ only by a permutation of interchangeable processes form an
-//!   *orbit*. Only one of them, the *canonical* state, is stored, along with the size of the orbit.
-//! * A model's `@view` is the part of a state that identifies it. A state whose view an earlier one has is
-//!   *merged*: it is stored, but not expanded.
 
 use std::ops::Range;
 use std::sync::{Arc, RwLock, RwLockReadGuard};
@@ -44,29 +29,22 @@ use crate::util::records::Record;
 use super::new_states::NewStates;
 use super::report::TraceStep;
 
-/// The rules, the stored states, and the tables that are derived from the rules.
 pub struct StateSpace {
     pub rules: Arc<RwLock<RuleSet>>,
     pub layout: Layout,
-    /// The writes of steps, compiled for the layout.
     pub patches: Patches,
-    /// For each outcome, the trees of the refinement mapping that read a slot that it writes.
     pub affected: AffectedTrees,
-    /// For a slot's new value, the trees that must be evaluated again.
     pub triggers: Triggers,
-    /// The bits of a state that the invariants read.
     invariant_bits: ObservedBits,
-    /// The part of each outcome that step properties and the refinement mapping can observe.
     step_effects: StepEffects,
     /// An optional index that evaluates all trees at once. It is dropped when the rules change.
     pub index_cache: IndexCache,
     pub store: Store,
     orbit_sizes: OrbitSizes,
-    /// The states that are not expanded, because an earlier one has the same `@view`.
     pub merged: MergedStates,
     /// The number of times that a state was re-encoded because a slot outgrew the layout.
     pub reencoded_states: usize,
-    /// `RuleSet::growth_count` at the last `sync`. That count rises when a slot is added or gets more values.
+    /// `RuleSet::growth_count` at the last `sync`.
     growth_count: u64,
 }
 
@@ -101,12 +79,8 @@ impl StateSpace {
         self.rules.read().expect("rules are not poisoned")
     }
 
-    /// Adapts to newly learned rules, and returns what happened to the layout:
-    ///
-    /// * `Same`: nothing.
-    /// * `Extended`: slots that had no bits got some. Encoded states stay valid, but patches are recompiled.
-    /// * `Outgrown`: a slot needs more bits, as when a slot of two bits gets a fifth value. The store is
-    ///   re-encoded in a new layout, and any words and roots that the caller holds are invalid.
+    /// Adapts to newly learned rules. If the layout is `Outgrown`, the store is re-encoded in a new one, and
+    /// any words and roots that the caller holds are invalid.
     pub fn sync(&mut self) -> Fit {
         let rules = Arc::clone(&self.rules);
         let rules = rules.read().expect("rules are not poisoned");
@@ -168,12 +142,10 @@ impl StateSpace {
         self.store = Store::new(&self.layout);
     }
 
-    /// Packs states for another machine.
     pub fn pack(&self, roots: impl IntoIterator<Item = u64>) -> PackedStates {
         PackedStates::new(&self.store, &self.layout, roots)
     }
 
-    /// Packs all states for another machine.
     pub fn pack_all(&self) -> PackedStates {
         self.pack((0..self.store.len() as u32).map(|state| self.store.root(state)))
     }
@@ -189,10 +161,8 @@ impl StateSpace {
         self.store.roots_mut().intern_all(&roots)
     }
 
-    /// Returns the data that worker threads read. `rules` must be those of `read_rules`.
-    ///
-    /// The threads do not evaluate `reached_goals` again. With `needs_words`, they compute the words of each
-    /// successor, and not only its root. Symmetry reduction always needs the words, to permute them.
+    /// Returns the data that worker threads read. `rules` must be those of `read_rules`. Symmetry reduction
+    /// always needs the words of successors, to permute them.
     pub fn snapshot<'a>(
         &'a self,
         rules: &'a RuleSet,
@@ -239,10 +209,8 @@ impl StateSpace {
         }
     }
 
-    /// Saves or restores new states, with their parents and orbit sizes, so that a search can be resumed.
-    ///
-    /// A `Record` is either being written or being read. In the first case, it gets what was added since the
-    /// store's tables had the sizes `written`. In the second, its states are appended to the store.
+    /// Saves or restores new states, with their parents and orbit sizes. Saving writes what was added since
+    /// the store's tables had the sizes `written`.
     pub fn serialize(&mut self, written: &[usize], new_states: &mut NewStates, record: &mut Record) {
         self.store.serialize(written, record);
         new_states.serialize_parents(record);
@@ -263,7 +231,7 @@ impl StateSpace {
     /// Returns the trees that need no more evaluation once `goal` is reached.
     ///
     /// Without symmetry reduction, that is only the goal. With it, a state that reaches `is_leader(s1)` has a
-    /// permuted state at the same depth that reaches `is_leader(s2)`. So all such *images* of the goal are
+    /// permuted state at the same depth that reaches `is_leader(s2)`. So all such images of the goal are
     /// included, and so are the trees that only check whether those goals are symmetric.
     pub fn symmetric_goals(&self, goal: u32) -> Vec<u32> {
         let rules = self.read_rules();
@@ -285,14 +253,12 @@ impl StateSpace {
         self.orbit_sizes.count_represented(stored.clone()) - self.merged.count(&stored)
     }
 
-    /// Returns the value of each slot in a stored state.
     pub fn values(&self, state: u32) -> Vec<u32> {
         let (mut words, mut ids) = (vec![0; self.layout.words], vec![0; self.store.node_count()]);
         self.store.decompress(self.store.root(state), &mut words, &mut ids);
         self.layout.decode(&words)
     }
 
-    /// Returns the words of a state.
     pub fn encode(&self, values: &[u32]) -> Vec<u64> {
         let mut words = vec![0; self.layout.words];
         self.layout.encode(values, &mut words);
@@ -304,7 +270,6 @@ impl StateSpace {
     pub fn successors(&self, state: u32) -> Vec<(u32, Vec<u32>, u32)> {
         let (rules, reached_goals) = (self.read_rules(), TreeSet::default());
         let snapshot = self.snapshot(&rules, &reached_goals, false);
-        // The expander evaluates the trees of all steps in this state, and so finds the enabled outcomes.
         let mut expander = Expander::default();
         expander.add_new_trees(&snapshot);
         expander.move_to(&snapshot, state);

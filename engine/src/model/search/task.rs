@@ -1,24 +1,13 @@
 //! Tasks, the units of parallel work, and the queries to Python that they collect.
 //!
-//! A task, such as "expand states 512 to 1023" or "do walk number 7", evaluates the model by the decision
-//! trees that cache its methods. Worker threads do not call Python. When a task lacks something, it adds a
-//! *query* to its `Queries`, looks for more, and returns. The *session*, which drives the search, works in
-//! *rounds*: it advances the tasks in parallel, takes and merges their queries, and has Python answer them
-//! all at once. In the next round, the tasks find what they lacked. There are four kinds of query:
+//! Worker threads do not call Python. When a task, such as "expand states 512 to 1023" or "do walk number 7",
+//! lacks something, it adds a query to its `Queries`, looks for more, and returns. There are four kinds of
+//! query:
 //!
-//! * a *miss*: run a method on a state that its tree does not cover, and extend the tree;
-//! * a *direct* run: the same, but for that state only;
-//! * an entry of a *blind update*: compute a slot's new value from an old one, as for `acks.add(1)`;
-//! * an abstract state: compute its steps, for refinement checking.
-//!
-//! Terms:
-//!
-//! * A *slot* is a variable of the state, whose values are numbered. A state's *words* are its packed slots.
-//! * A method's *decision tree* branches on the slots that the method reads, and has its results at the
-//!   leaves. A *gap* is a branch that no run has taken yet. The `RuleSet` has all trees.
-//! * A *blind update* changes a slot without the method reading it. The tree then does not branch on that
-//!   slot. A table gives the new value for each old one.
-//! * *Refinement checking* tests that each step of the model is allowed by another, *abstract* model.
+//! * a tracked run of a method, on a state that its tree does not cover;
+//! * a direct run;
+//! * an entry of a blind update: a slot's new value for an old one, as for `acks.add(1)`;
+//! * the steps of an abstract state, for refinement checking.
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -47,7 +36,7 @@ pub struct Queries {
     pub updates: Vec<(u32, u32)>,
     /// The words of abstract states whose steps are not known yet.
     pub abstract_states: Vec<Vec<u64>>,
-    /// The direct runs, for methods whose trees would not pay. `serialize` leaves them out.
+    /// `serialize` leaves these out.
     pub direct: DirectQueries,
     /// The positions in the trees that `misses` will fill. One run serves all states that stop at the same
     /// one.
@@ -82,7 +71,6 @@ impl Queries {
         }
     }
 
-    /// Adds a missing entry of a blind update, unless it is a duplicate.
     pub fn add_update(&mut self, missing: MissingUpdate) {
         let entry = (missing.update_id, missing.before);
         if self.seen_updates.insert(entry) {
@@ -92,11 +80,9 @@ impl Queries {
 
     /// Handles the misses of the trees that check symmetry.
     ///
-    /// Symmetry reduction is valid only if no step or property distinguishes the interchangeable nodes. So a
-    /// *symmetry check* compares the results of a method's trees under permutations of the nodes, and is
-    /// cached in a tree of its own. The engine fills the gaps of that tree without Python. But the comparison
-    /// may reach a gap in a method's tree (`MissingRule::Footprint`), or a missing entry of a blind update.
-    /// That then becomes a query in place of the check.
+    /// The engine fills their gaps without Python, by comparing the results of a method's trees under
+    /// permutations of the nodes. But the comparison may reach a gap in one of those, or a missing entry of a
+    /// blind update. That then becomes a query in place of the check.
     ///
     /// `abstract_symmetry` is the symmetry of the abstract model, if there is one. Fails if the checks cost
     /// more than they save in a search that has covered `states`, as happens when steps read the state of all
@@ -133,14 +119,11 @@ impl Queries {
         Ok(())
     }
 
-    /// Writes the queries, except the direct runs, to a record of the checkpoint journal, from which a search
-    /// is resumed. If the record is being read, the same code fills the queries from it.
     pub fn serialize(&mut self, record: &mut Record) {
         record.serialize_list(&mut self.misses, |miss, record| {
             for number in [&mut miss.gap.node, &mut miss.gap.value, &mut miss.tree] {
                 record.serialize_number(number);
             }
-            // The nondeterministic choices on the way to the gap, and the value of each slot.
             record.serialize_numbers(&mut miss.picks);
             record.serialize_numbers(&mut miss.values);
         });
@@ -163,7 +146,6 @@ impl Queries {
 
 /// The shared inputs of all tasks in a round.
 pub struct Context<'a> {
-    /// The trees, the stored states and their indexes, which do not change during the round.
     pub snapshot: &'a Snapshot<'a>,
     pub refinement: Option<&'a Refinement>,
     /// Set when all threads must stop, because of a limit or a signal.
@@ -200,14 +182,13 @@ impl Context<'_> {
 
 /// A resumable unit of work.
 pub trait Task: Send {
-    /// Whether the task needs the full contents of successors, and not only their identity in the store.
+    /// Whether the task needs the words of successors, and not only their roots.
     const NEEDS_WORDS: bool;
-    /// Works until the task is done, is blocked on queries, or must stop. `expander` computes successors.
+    /// Works until the task is done, is blocked on queries, or must stop.
     fn advance(&mut self, context: &Context, expander: &mut Expander);
-    /// Returns whether `advance` has more to do.
     fn is_pending(&self) -> bool;
-    /// Estimates the number of states that `advance` could evaluate with a `BitmapIndex`, which evaluates all
-    /// trees at once, but takes time to build.
+    /// Estimates the number of states that `advance` could evaluate with a `BitmapIndex`, which takes time to
+    /// build.
     fn indexable_states(&self) -> usize {
         0
     }

@@ -1,10 +1,10 @@
 //! Builds the state graph of a finished search, for liveness checking.
 //!
 //! The search stores no edges, to save memory. `build_state_graph` therefore expands every stored state
-//! again, in parallel, and looks up the number of each successor. An edge also names its *tree*, which
-//! identifies the action, and so its fairness. A step that changes nothing gets no edge.
+//! again, in parallel, and looks up the number of each successor. An edge also names its tree, which
+//! determines its fairness. A step that changes nothing gets no edge.
 //!
-//! The same pass computes the *labels* of each state: for each liveness property, whether its goal and its
+//! The same pass computes the labels of each state: for each liveness property, whether its goal and its
 //! trigger hold there. For "a request leads to a reply":
 //!
 //! ```text
@@ -14,14 +14,9 @@
 //! 2       goal       none
 //! ```
 //!
-//! A state is *unexpanded* if the search did not take its steps, so that it has no edges here. That is so if
-//! it exceeds a bound, if the search stopped before it, or if it is *merged*: an earlier state has the same
-//! `@view`, and stands for it. An edge to a merged state is redirected to that earlier one.
-//!
-//! The states are divided into *blocks*, which run in parallel. Each thread has an `Expander`, which
-//! evaluates the model in one state by *decision trees*: caches of the Python methods, one for each action or
-//! property. If a tree does not cover a state, the block collects that *miss* in its `queries`, and stops.
-//! The session has Python answer the queries, and calls `advance` again, which repeats that state.
+//! A state is unexpanded, and has no edges here, if it exceeds a bound, if the search stopped before it, or
+//! if the `@view` merges it with an earlier state. An edge to a merged state is redirected to that earlier
+//! one.
 
 use std::ops::Range;
 
@@ -53,8 +48,7 @@ pub fn build_state_graph(
     label_trees: &[u32],
 ) -> Result<(StateGraph, Vec<Labels>), SearchError> {
     let states = session.space.store.len() as u32;
-    // With symmetry reduction, a stored state stands for an *orbit* of symmetric states. `steps` counts the
-    // steps of all of them, so it is divided by the mean size of an orbit.
+    // With symmetry reduction, `steps` counts the steps of all states of each orbit.
     let mean_orbit_size =
         (session.space.count_represented(0..states as usize) as usize / states.max(1) as usize).max(1);
     // The graph takes 4 bytes for each state, and 8 for each edge.
@@ -107,12 +101,10 @@ struct GraphBlock<'a> {
     /// The labels of the first state, one for each tree in `label_trees`, then those of the second, and so
     /// on. A label has bit 0 for the goal, and bit 1 for the trigger.
     labels: Vec<u8>,
-    /// The successors whose numbers have not been looked up yet, as their roots (their keys in the store).
+    /// The roots of the successors whose numbers have not been looked up yet.
     waiting: Vec<u64>,
-    /// What Python must compute before the block can go on.
     queries: Queries,
-    /// A buffer for the *outcomes* of the current tree: the ids of its effects, one for each way to make its
-    /// nondeterministic choices.
+    /// A buffer for the outcomes of the current tree.
     outcomes: Vec<u32>,
 }
 
@@ -184,9 +176,6 @@ impl GraphBlock<'_> {
             outcomes.clear();
             expander.for_each_outcome(tree, |_, outcome| outcomes.push(outcome));
             for &outcome in &outcomes {
-                // `canonicalize` replaces the successor by the stored member of its orbit. `Same` is a step
-                // that changes nothing, and `New` a successor that cannot be in the store. An error is a
-                // missing entry in the table of an update such as `x + 1`.
                 let target = expander.apply_outcome(context.snapshot, outcome);
                 match target.map(|target| expander.canonicalize(context.snapshot, target).0) {
                     Ok(Target::Same) => {}

@@ -1,30 +1,17 @@
 //! Finds the stored states that a model's `@view` merges, before they are expanded.
 //!
-//! A *view* is the part of a state by which the search identifies it, as in TLC. If it hides `history`, then
-//! of
+//! A view is the part of a state by which the search identifies it, as in TLC. If it hides `history`, then of
 //!
 //! ```text
 //! state 3   x = 1, history = (a, b)
 //! state 8   x = 1, history = (b, a)
 //! ```
 //!
-//! only state 3 is expanded, and state 8 is *merged* with it.
+//! only state 3 is expanded, and state 8 is merged with it.
 //!
-//! The engine computes a *key* for each state, and Python keeps the first state with each key. A view
-//! consists of methods, each of which is cached in a decision tree that numbers its results. The key has
-//! those numbers, followed by the (slot, value) pairs of the nonzero slots that the view does not hide.
-//!
-//! Terms:
-//!
-//! * A *slot* is a variable of the state, whose values are numbered. A state's *words* are its slots packed
-//!   into bits, and the *layout* says which bits (which `field`) each slot has.
-//! * A *decision tree* caches the results of a Python method. A *miss* is a state that the tree does not
-//!   cover yet, so that Python must run the method on it.
-//! * A *bound* is a predicate of the model. A state in which it is false (0) is *beyond* it, and not
-//!   expanded.
-//!
-//! `Session::run_to_completion` drives the `KeyBlock`s in rounds. It calls `advance`, takes the misses with
-//! `take_queries`, and has Python (the `host`) add them to the trees. It repeats that while `is_pending`.
+//! The engine computes a key for each state, and Python keeps the first state with each key. A view consists
+//! of methods, each of which is cached in a decision tree that numbers its results. The key has those
+//! numbers, followed by the (slot, value) pairs of the nonzero slots that the view does not hide.
 
 use super::block::BLOCK_STATES;
 use super::session::{SearchError, Session};
@@ -39,19 +26,17 @@ pub type ViewKey = Option<Box<[u32]>>;
 /// Finds the merged ones among the states before number `end`, in the order of their numbers.
 pub fn merge_states(session: &mut Session, end: u32) -> Result<(), SearchError> {
     let definition = ViewDefinition::new(session)?;
-    // Earlier calls have dealt with the states before `classified()`.
     let starts = (session.space.merged.classified()..end).step_by(BLOCK_STATES as usize);
     let mut blocks: Vec<KeyBlock> =
         starts.map(|first| KeyBlock::new(&definition, first, BLOCK_STATES.min(end - first))).collect();
     session.run_to_completion(&mut blocks)?;
     for KeyBlock { first, keys, .. } in blocks {
-        // Each pair is a merged state, and the first state with the same key.
         let pairs = session.host.merge(first, &keys)?;
         session.space.merged.extend(pairs, first + keys.len() as u32);
         session.poll()?;
     }
     // Python's runs may have added slots: the view of a message may read a set, whose members get slots on
-    // demand. `sync` returns whether that changed the layout, on which the expanders' caches depend.
+    // demand.
     if session.sync() {
         session.reset_expanders();
     }
@@ -60,9 +45,7 @@ pub fn merge_states(session: &mut Session, end: u32) -> Result<(), SearchError> 
 
 /// The trees and slots that determine a key.
 struct ViewDefinition {
-    /// The numbers of the trees of the model's bounds.
     bounds: Vec<u32>,
-    /// The numbers of the trees of the view's methods.
     view_methods: Vec<u32>,
     hidden_slots: Vec<u32>,
 }
@@ -170,8 +153,8 @@ impl<'a> KeyBuilder<'a> {
         }
         self.evaluate(&self.definition.view_methods, words)?;
         self.cells.clear();
-        // `slots_in` lists the slots that have a set bit in this word. Leaving out the slots with the value 0
-        // keeps a state's key the same when slots are added later, since those are 0 in earlier states.
+        // Leaving out the slots with the value 0 keeps a state's key the same when slots are added later,
+        // since those are 0 in earlier states.
         for (position, (word, kept)) in words.iter().zip(&self.kept_bits).enumerate() {
             let slots = self.snapshot.layout.slots_in(position, word & kept);
             self.cells.extend(slots.map(|(slot, field)| [slot, field.get(words)]));

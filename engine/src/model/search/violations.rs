@@ -1,21 +1,8 @@
 //! The checks that all explicit searches share: of a state (properties, initial states, deadlock) and of a
 //! step (step properties, refinement).
 //!
-//! The caller has evaluated a state with an `Expander`. The functions here turn its results into a `Finding`,
-//! which describes a violation or an exception. Each property and step is a numbered decision *tree*, which
-//! caches the runs of its Python method. If a tree does not cover a state, the check of a step adds a *query*
-//! for Python, and has no result yet.
-//!
-//! A *leaf* of a tree is the result of a run, and a *gap* is a branch that no run has taken yet. The
-//! `Expander` holds the current state, the result of each tree in it, and the successor by the step that it
-//! took last. The parameter `state` is only the number under which a finding reports the state. *Picks* are
-//! the options that a step's `choose` calls took.
-//!
-//! A *refinement* maps each state to its *image*, a state of an abstract model. Each step must keep the
-//! image, or be a step of that model. The mapping consists of several trees, its *parts*.
-//!
-//! Python runs a method in one of two ways. A *tracked* run records which *slots* (cells of the state) it
-//! read, and fills a gap. A *direct* run gives only the result for one state or step.
+//! The caller has evaluated a state with an `Expander`, and the functions here turn its results into a
+//! `Finding`. The parameter `state` is only the number under which a finding reports the state.
 
 use super::refinement::AbstractState;
 use super::report::{Finding, FindingKind};
@@ -27,10 +14,8 @@ fn new_finding(kind: FindingKind, state: u32) -> Finding {
     Finding { kind, tree: None, picks: Vec::new(), property: None, state, successor: None }
 }
 
-/// Returns the first violated property or raising method, in the order of their trees.
-///
-/// A failed symmetry check is reported only if there is no other violation. Such a check is a tree that
-/// dscheck adds to test that permuting the nodes does not affect one of the user's methods.
+/// Returns the first violated property or raising method, in the order of their trees. A failed symmetry
+/// check is reported only if there is no other violation.
 pub fn check_properties(context: &Context, expander: &Expander, state: u32) -> Option<Finding> {
     let kind_of = |tree: u32| context.snapshot.rules.forest.trees[tree as usize].kind;
     let is_user_method =
@@ -88,8 +73,8 @@ impl StepViolation {
     }
 }
 
-/// Checks the step that the expander has just taken, given its outcome (the id of its writes) and its target.
-/// With a refinement, `from` is the abstract state before it.
+/// Checks the step that the expander has just taken. With a refinement, `from` is the abstract state before
+/// it.
 ///
 /// Returns `None` if Python must first answer a query.
 ///
@@ -130,9 +115,7 @@ pub fn check_step(
 /// Returns whether a step property holds, or `None` if Python must first answer a query. An exception counts
 /// as a violation.
 ///
-/// A step property reads two states, but a tree reads one. For "the term never decreases", the first tree may
-/// read the old term, 3. Its leaf then names a second tree, which tests the new state for a term of at least
-/// 3. The evaluation thus alternates between the states.
+/// The evaluation alternates between the two states; see `TreeKind::StepProperty`.
 fn evaluate_property(
     snapshot: &Snapshot,
     expander: &Expander,
@@ -142,16 +125,14 @@ fn evaluate_property(
 ) -> Option<bool> {
     let (mut tree, mut states) = (property, [expander.words(), expander.successor().words.as_slice()]);
     loop {
-        // `states[0]` is the state that this tree reads. The number in a leaf is 0 for false, 1 for true, or
-        // `CONTINUATION_BASE` plus the next tree. (It is unrelated to the step's `outcome`.)
+        // `states[0]` is the state that this tree reads.
         match walk(snapshot, snapshot.rules.forest.trees[tree as usize].root, states[0]) {
             WalkEnd::Leaf(Leaf::Outcome(result)) if result >= CONTINUATION_BASE => {
                 tree = result - CONTINUATION_BASE
             }
             WalkEnd::Leaf(leaf) => return Some(leaf == Leaf::Outcome(1)),
             WalkEnd::Gap(gap) => {
-                // A direct run may already have given the result of the whole property for this step. If not,
-                // `resolved` is a `Miss`: the request for a run, which becomes a query.
+                // A direct run may already have given the result of the whole property for this step.
                 let tracked = || Miss::tracked(snapshot, gap, tree, states[0]);
                 let resolved = expander.resolve_step_property(snapshot, property, outcome, tracked);
                 let leaf = resolved.map_err(|miss| queries.add(&mut vec![miss])).ok()?;

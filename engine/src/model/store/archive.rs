@@ -1,7 +1,7 @@
-//! Disk storage for states that do not fit in memory. A state is given by its *root*, a 64-bit number.
+//! Disk storage for the roots of states that do not fit in memory.
 //!
 //! Each root is written twice. One file has all roots in the order of their states, to read a state by its
-//! number. Each batch also becomes a sorted *run*, to test whether states are new:
+//! number. Each batch also becomes a sorted run, to test whether states are new:
 //!
 //! ```text
 //! add([9, 2, 5]), add([7, 1])
@@ -17,7 +17,7 @@ use std::fs::{File, OpenOptions, remove_file};
 use std::io::{self, BufWriter, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-/// The number of roots in a *block*, the unit in which a run is read.
+/// A run is read in blocks of this many roots.
 const BLOCK_ROOTS: usize = 1 << 14;
 const ROOT_BYTES: usize = size_of::<u64>();
 
@@ -28,7 +28,6 @@ pub struct DiskArchive {
     runs: Vec<SortedRun>,
 }
 
-/// Roots in ascending order.
 struct SortedRun {
     file: File,
     /// The first root of each block.
@@ -37,7 +36,6 @@ struct SortedRun {
 }
 
 impl DiskArchive {
-    /// Creates an empty archive in a folder.
     pub fn new(folder: &Path) -> io::Result<DiskArchive> {
         let by_number = create_temp_file(folder)?;
         Ok(DiskArchive { folder: folder.to_owned(), by_number, len: 0, runs: Vec::new() })
@@ -119,7 +117,6 @@ pub fn create_temp_file(folder: &Path) -> io::Result<File> {
     unreachable!("there are fewer files than numbers")
 }
 
-/// Appends roots to a file.
 fn append_roots(file: &mut File, roots: &[u64]) -> io::Result<()> {
     file.seek(SeekFrom::End(0))?;
     let mut file = BufWriter::with_capacity(BLOCK_ROOTS * ROOT_BYTES, file);

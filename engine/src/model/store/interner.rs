@@ -2,9 +2,8 @@
 //! tables.
 //!
 //! Interning 50, 30 and 50 returns the numbers 0, 1 and 0. The keys are in a plain vector, here `[50, 30]`,
-//! and the *index* finds the number of a key. It consists of *buckets* of 16 entries. A key's hash selects
-//! its *home* bucket, and if that is full, the key goes to the next one (linear probing). An entry has 32
-//! bits:
+//! and a hash index finds the number of a key. It consists of buckets of 16 entries. A key's hash selects its
+//! home bucket, and if that is full, the key goes to the next one (linear probing). An entry has 32 bits:
 //!
 //! ```text
 //! | tag: some bits of the key's hash | the key's number + 1 |      0 is a free entry
@@ -13,9 +12,8 @@
 //! A lookup compares a key only if its tag matches, so it seldom reads a wrong key. The tables are far larger
 //! than the CPU's caches, so callers that have many keys prefetch: first the bucket, and then the key.
 //!
-//! A bucket fills from its first entry on. `bucket.select(mask, value)` returns a bit for each entry that
-//! equals `value` in the bits of `mask`, so `trailing_zeros` of the result is the first match. Without a
-//! match that is 32, which `% BUCKET_ENTRIES` turns into the valid position 0.
+//! `trailing_zeros` of `Bucket::select` is the first match. Without a match that is 32, which `%
+//! BUCKET_ENTRIES` turns into the valid position 0.
 
 use std::sync::Mutex;
 
@@ -29,7 +27,6 @@ use crate::util::records::Record;
 /// A small key with a fast, unkeyed hash. States are not chosen by an adversary.
 pub trait Key: Copy + Eq + Default + Sync {
     fn hash(self) -> u64;
-    /// Writes the key to a record of a checkpoint file, or reads it from one.
     fn serialize(&mut self, record: &mut Record);
 }
 
@@ -61,7 +58,6 @@ fn home_position(hash: u64, buckets: usize) -> usize {
     ((u128::from(hash) * buckets as u128) >> 64) as usize
 }
 
-/// Keys in insertion order, and an index of their numbers.
 pub struct Interner<K> {
     keys: Vec<K>,
     index: Vec<Bucket>,
@@ -169,13 +165,11 @@ impl<K: Key> Interner<K> {
         (matches != 0) | is_full
     }
 
-    /// Returns the number of a key, if it is interned.
     #[inline]
     pub fn find(&self, key: K) -> Option<u32> {
         self.find_hashed(key, key.hash())
     }
 
-    /// Like `find`, for a caller that has computed the key's hash.
     #[inline]
     pub fn find_hashed(&self, key: K, hash: u64) -> Option<u32> {
         let (tag, mask) = (self.tag(hash), self.number_mask());
@@ -289,7 +283,6 @@ impl<K: Key> Interner<K> {
         result
     }
 
-    /// Returns the index size needed for `keys` keys.
     fn buckets_for(&self, keys: usize) -> usize {
         let mut buckets = self.index.len();
         while keys * MAX_LOAD.1 > buckets * BUCKET_ENTRIES * MAX_LOAD.0 {
@@ -331,7 +324,6 @@ impl<K: Key> Interner<K> {
         }
     }
 
-    /// Puts the entry of a key into the first bucket with room, from its home on.
     #[inline]
     fn add_entry(&mut self, hash: u64, number: u32) {
         let (entry, mut position) = (self.tag(hash) | (number + 1), self.home_position(hash));

@@ -1,13 +1,12 @@
-//! The states that a view merges with earlier ones.
+//! The states that the model's `@view` merges with earlier ones.
 //!
-//! A *view* is a function of the whole state, as in TLC: states with equal views count as one. If states 3
-//! and 8 have the same view, then 8 is *merged*, and 3, the first state with that view, is its
-//! *representative*. State 8 is stored and checked, but not expanded, and a step to it counts as a step to 3
-//! in the state graph.
+//! As in TLC, states with equal views count as one. If states 3 and 8 have the same view, then 8 is merged,
+//! and 3 is its representative. State 8 is stored and checked, but not expanded, and a step to it counts as a
+//! step to 3 in the state graph.
 
 use std::ops::Range;
 
-/// The merged states and their representatives. Empty if the model has no view.
+/// Empty if the model has no view.
 #[derive(Default)]
 pub struct MergedStates {
     /// (state, representative) pairs in ascending order.

@@ -1,12 +1,12 @@
 //! The set of visited states, stored exactly with tree compression.
 //!
 //! States are numbered in order of discovery, and the number identifies the state everywhere. The store keeps
-//! 64 bits for each state, its *root*. A *flat* state, which has one word, is its own root.
+//! 64 bits for each state, its root.
 //!
-//! A larger state is cut into *leaves* of two words, which are combined pairwise into a binary tree. Each
-//! position in that tree is called a *node*: node 1 is the top, and node n has the children 2n and 2n + 1.
-//! Each node below the top has a table that *interns* its contents, which means that it gives each distinct
-//! content an id. The root is the pair of the ids of nodes 2 and 3. With two leaves:
+//! A state that is not flat is cut into leaves of two words, which are combined pairwise into a binary tree.
+//! A *node* is a position in that tree: node 1 is the top, and node n has the children 2n and 2n + 1. Each
+//! node below the top has a table that interns its contents. The root is the pair of the ids of nodes 2 and
+//! 3, the state's *halves*. With two leaves:
 //!
 //! ```text
 //! state           table of node 2   table of node 3   root
@@ -22,9 +22,6 @@
 //! * `parents`, `orbits`, `merged`: for each state its predecessor, the number of symmetric states that it
 //!   represents, and whether the model's `@view` identifies it with another state;
 //! * `packed`, `owners`: the transfer of states between the workers of a cluster, and their partitioning.
-//!
-//! A `Layout` says which bits of a state's 64-bit words hold each *slot*, a variable or a part of one. When a
-//! slot needs more bits, the layout changes, and `relayout` converts the stored states.
 
 mod archive;
 mod buckets;
@@ -70,7 +67,6 @@ pub struct Store {
     roots: Roots,
 }
 
-/// Packs the ids of two children into one word.
 #[inline]
 pub fn pair(left: u32, right: u32) -> u64 {
     u64::from(left) << 32 | u64::from(right)
@@ -113,7 +109,6 @@ impl Store {
         2 * self.leaf_count
     }
 
-    /// Returns the root of the state with this number.
     #[inline]
     pub fn root(&self, index: u32) -> u64 {
         self.roots.key(index)
@@ -290,7 +285,6 @@ impl Store {
         self.roots.intern(root)
     }
 
-    /// Stores roots that are known to be new and distinct.
     pub fn append(&mut self, roots: &[u64]) {
         self.roots.append(roots);
     }
@@ -327,8 +321,6 @@ impl Store {
         // Consecutive states differ in few slots, so only those are copied, and only their nodes interned.
         let mut reencode = |root: u64| {
             old_store.visit_changes(root, &mut old_ids, &mut |position, word| {
-                // `changed` has the bits of this word that differ from the previous state. Each round finds
-                // the slot of its lowest bit, clears all bits of that slot, and copies the slot's value.
                 let mut changed = std::mem::replace(&mut old[position], word) ^ word;
                 while changed != 0 {
                     let slot = from.slot_of_bit[position][changed.trailing_zeros() as usize] as usize;
@@ -339,8 +331,8 @@ impl Store {
             });
             self.compress_changes(&new, &mut previous, &mut new_ids)
         };
-        // Roots can be replaced in place only in memory. If some are *archived* on disk, all are copied to a
-        // new table, which moves the same states to disk.
+        // Roots can be replaced in place only in memory. If some are on disk, all are copied to a new table,
+        // which moves the same states to disk.
         if roots.archived() == 0 {
             roots.map_roots(reencode);
         } else {
@@ -398,7 +390,6 @@ mod tests {
     use crate::model::rules::RuleSet;
     use crate::util::hashing::hash;
 
-    /// A cheap pseudo-random generator.
     fn random(seed: &mut u64) -> u32 {
         *seed = hash(*seed + 1);
         (*seed >> 40) as u32

@@ -1,14 +1,12 @@
 //! Orbit sizes of the stored states, for exact state counts under symmetry reduction.
 //!
-//! A search with symmetry reduction stores one state for each *orbit*: the states that differ only by a
-//! permutation of nodes. With three servers, "no server leads" has an orbit of 1, and "one server leads" an
-//! orbit of 3. So these two stored states *represent* four.
+//! With three servers, "no server leads" has an orbit of 1, and "one server leads" an orbit of 3. So these
+//! two stored states represent four.
 
 use std::ops::Range;
 
 use super::remove_flagged;
 
-/// The number of states between two prefix sums.
 const PREFIX_STRIDE: usize = 256;
 
 /// The orbit size of each stored state. Empty without symmetry reduction: each state then represents only
@@ -26,7 +24,6 @@ impl OrbitSizes {
         &self.sizes
     }
 
-    /// Appends the orbit sizes of the next states.
     pub fn extend(&mut self, sizes: &[u32]) {
         self.sizes.extend(sizes);
         for chunk in self.sizes[self.prefix_sums.len() * PREFIX_STRIDE..].chunks_exact(PREFIX_STRIDE) {
@@ -57,7 +54,6 @@ impl OrbitSizes {
     }
 }
 
-/// Returns the total number of states in orbits of these sizes.
 pub fn total_size(sizes: &[u32]) -> u64 {
     sizes.iter().map(|&size| u64::from(size)).sum()
 }

@@ -1,21 +1,16 @@
 //! Partitioning of states among the workers of a cluster, by Zobrist hashing.
 //!
-//! Each state has an *owner*: the worker that records whether it was visited. All workers must agree on it.
-//! But each has its own store, which numbers the parts of states differently, and the bit layout of states
-//! changes during the search. So the hash uses only the values of the slots (variables). Each bit of each
-//! slot has a fixed random number, and a state's hash is the XOR of the numbers of its set bits:
+//! The owner of a state is the worker that records whether it was visited. All workers must agree on it. But
+//! each has its own store, which numbers the parts of states differently, and the layout changes during the
+//! search. So the hash uses only the values of the slots. Each bit of each slot has a fixed random number,
+//! and a state's hash is the XOR of the numbers of its set bits:
 //!
 //! ```text
 //! slot 0 holds 0b101, slot 1 holds 0b010:   hash = random(0, 0) ^ random(0, 2) ^ random(1, 1)
 //! ```
 //!
-//! The `Layout` packs the slots into 64-bit words. The store cuts those words into *leaves*, and combines the
-//! leaves pairwise into a binary tree. A *node* is a position in that tree: node 1 is the top, and node n has
-//! the children 2n and 2n + 1. Each node below the top has a table that gives each of its distinct contents
-//! an *id*. The content of a leaf is its words, and that of an inner node is the pair of its children's ids.
-//! A state's *root* is the content of node 1, or the state itself if it has only one word.
-//!
-//! The hash of each id is cached, so that the hash of a state is one XOR of those of its two halves.
+//! The hash of each id of each node is cached, so that the hash of a state is one XOR of those of its two
+//! halves.
 
 use super::{Store, pair, unpair};
 use crate::model::layout::{LEAF_WORDS, Layout};
@@ -43,8 +38,7 @@ impl Partitioner {
             }
         }
         self.node_hashes.resize(store.node_count(), Vec::new());
-        // Children have higher numbers, and so are hashed before their parents. The inner nodes are
-        // `2..leaf_count`, and the leaves follow. `keys` lists the contents of a node by id.
+        // Children have higher numbers, and so are hashed before their parents.
         for node in (2..store.node_count()).rev() {
             let old_count = self.node_hashes[node].len();
             let hashes: Vec<u32> = if let Some(leaf) = node.checked_sub(store.leaf_count) {

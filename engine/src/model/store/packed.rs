@@ -1,8 +1,7 @@
 //! A batch of states in a form that can be sent from one store to another.
 //!
-//! A store holds a state as a binary tree, whose leaves and inner nodes are shared between states and have
-//! ids. The *root* of a state is the pair of the ids of its halves. Those ids mean nothing to another store,
-//! so a batch has tables of its own, with only the nodes that its states use:
+//! The ids of one store mean nothing to another. So a batch has tables of its own, with only the nodes that
+//! its states use, and with local ids:
 //!
 //! ```text
 //! roots in the sender's store   (70, 12)  (70, 95)
@@ -10,13 +9,6 @@
 //! ```
 //!
 //! Each shared node is thus sent once, and looked up once on arrival.
-//!
-//! A *slot* is a variable of the state. A `Layout` gives each slot a `Field` of bits in the state's 64-bit
-//! words, and each leaf holds `LEAF_WORDS` of them. A state of one word is *flat*: it has no tree, and is its
-//! own root. Otherwise the tree's positions are numbered like a heap: the top is node 1, and node n has the
-//! children 2n and 2n + 1. The leaves begin at node `leaf_count`. Each position but the top has a table,
-//! which gives ids to the contents seen there; that of inner node n is `inner[n - 2]`. A *local id* is an
-//! index into the batch's own table for that position. `pair` joins two ids into 64 bits.
 
 use std::ops::Range;
 
@@ -26,7 +18,6 @@ use super::{LeafKey, Store, pair, unpair};
 use crate::model::layout::{Field, LEAF_WORDS, Layout};
 use crate::util::hashing::FastMap;
 
-/// A self-contained sequence of states.
 #[derive(Serialize, Deserialize)]
 pub struct PackedStates {
     /// The sender's bit layout: the field of each slot, and the number of words of a state.
@@ -145,7 +136,6 @@ impl PackedStates {
     }
 }
 
-/// Translates a pair of local child ids to store ids.
 #[inline]
 fn to_store_key(node: usize, &(left, right): &(u32, u32), ids: &[Vec<u32>]) -> u64 {
     pair(ids[2 * node][left as usize], ids[2 * node + 1][right as usize])

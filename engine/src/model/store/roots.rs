@@ -1,6 +1,6 @@
-//! The roots of all states, by state number. A *root* is the 64 bits that identify a state in the store.
+//! The roots of all states, by state number.
 //!
-//! When memory is short, the oldest roots are *spilled* to disk. A lookup there would be too slow, so a new
+//! When memory is short, the oldest roots are spilled to disk. A lookup there would be too slow, so a new
 //! state is compared only with those in memory, and may be a duplicate of one on disk. Such duplicates are
 //! found and removed later, many at once. The state numbers thus fall into three ranges:
 //!
@@ -19,10 +19,6 @@
 //! remove_duplicates(3, result)    A B       C D                    D's number changes from 4 to 3
 //! spill(4)                        A B C D
 //! ```
-//!
-//! The roots in memory are in an `Interner`, a hash table that numbers its *keys* in order of insertion. To
-//! *intern* a key is to look it up, and to add it if it is absent. The interner counts from 0, so a state's
-//! number is its number there plus `archived()`. A parameter `hash` is the interner's hash of a root.
 
 use std::io;
 use std::path::Path;
@@ -39,11 +35,10 @@ const DEDUPLICATION_BYTES: usize = size_of::<u32>() + size_of::<bool>();
 
 #[derive(Default)]
 pub struct Roots {
-    /// The newest roots, which are in memory.
+    /// The newest roots, which are in memory. A state's number is its number here plus `archived()`.
     recent: Interner<u64>,
     /// The oldest roots, which are on disk. `None` unless spilling is enabled.
     archive: Option<DiskArchive>,
-    /// See `Roots::deduplicated`.
     deduplicated: usize,
 }
 
@@ -51,7 +46,6 @@ pub struct Roots {
 pub const DISK_ACCESSIBLE: &str = "the search's temporary files are accessible";
 
 impl Roots {
-    /// Enables spilling to temporary files in `folder`.
     pub fn enable_spilling(&mut self, folder: &Path) -> io::Result<()> {
         self.archive = Some(DiskArchive::new(folder)?);
         // Otherwise the allocator would keep the memory that spilling frees.
@@ -94,7 +88,6 @@ impl Roots {
         self.recent.bytes_needed(count) + self.len().saturating_sub(self.deduplicated) * DEDUPLICATION_BYTES
     }
 
-    /// Returns the root of a state.
     #[inline]
     pub fn key(&self, number: u32) -> u64 {
         match (number as usize).checked_sub(self.archived()) {
@@ -112,14 +105,12 @@ impl Roots {
         root[0]
     }
 
-    /// Prefetches the bucket at which a lookup of this hash begins.
     #[inline]
     pub fn prefetch_index(&self, hash: u64) {
         self.recent.prefetch_index(hash);
     }
 
-    /// Prefetches what that lookup reads next. Returns false if the bucket shows that the root is not in
-    /// memory.
+    /// Returns false if the hash index shows that the root is not in memory.
     #[inline]
     pub fn prefetch_key(&self, hash: u64) -> bool {
         self.recent.prefetch_key(hash)
@@ -224,8 +215,6 @@ impl Roots {
         Ok(())
     }
 
-    /// Saves or restores a part of a checkpoint, depending on whether `record` is being written or read.
-    ///
     /// Saving writes the roots from number `written` on, which must be in memory; earlier records have the
     /// others. Restoring appends the record's roots to this table.
     pub fn serialize(&mut self, written: usize, record: &mut Record) {

@@ -2,12 +2,10 @@
 //!
 //! One operation can run for hours, deep in a recursion. A second thread watches the clock, the memory and
 //! Ctrl-C, and calls `AbortFlag::raise`. The operation also raises the flag itself, when it has too many
-//! nodes or finds a violation. It calls `is_aborted` at each step, and its caller reads the `reason`
-//! afterwards.
+//! nodes or finds a violation. Its caller reads the `reason` afterwards.
 
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 
-/// The reason why an operation was aborted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum AbortReason {
@@ -24,9 +22,8 @@ pub enum AbortReason {
 
 /// The state that a running operation shares with its supervising thread.
 ///
-/// Every recursion and every long loop checks the flag at each step. The result of an aborted operation is
-/// invalid unless documented otherwise, so the operation only has to return quickly and leave the caches
-/// correct.
+/// Every recursion and every long loop checks the flag at each iteration. An aborted operation only has to
+/// return quickly and leave the caches correct.
 pub struct AbortFlag {
     /// The `AbortReason` as a number, or 0 if there is none.
     reason_code: AtomicU8,

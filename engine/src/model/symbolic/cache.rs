@@ -3,19 +3,18 @@
 //! It maps an operation and two numbers to a result, such as (`Union`, set 12, set 40) to set 57. Diagrams
 //! share their nodes, so a recursive operation meets the same arguments again and again.
 //!
-//! Some results, such as the successors of a set, depend on the model's *rules*: the steps and properties
-//! that are known so far. These grow during a search. Instead of clearing the cache each time, the key of
-//! such a result includes a *generation*, which is then incremented.
+//! Some results, such as the successors of a set, depend on the rules, which grow during a search. Instead of
+//! clearing the cache each time, the key of such a result includes a generation, which is then incremented.
 //!
-//! The results of one older generation stay useful. Suppose that saturation, which adds successors to a set
-//! until nothing changes, took S to T in generation 5, and that the search then called `mark_fixpoint`. New
-//! steps lead to generation 6, in which `get` no longer finds that result, but `get_at_fixpoint` does. Steps
-//! are only added, so all of T is still reachable from S, and the saturation of S can start from T.
+//! The results of one older generation stay useful. Suppose that saturation took S to T in generation 5, and
+//! that the search then called `mark_fixpoint`. New steps lead to generation 6, in which `get` no longer
+//! finds that result, but `get_at_fixpoint` does. Steps are only added, so all of T is still reachable from
+//! S, and the saturation of S can start from T.
 
 use crate::util::large_pages::advise_huge_pages;
 
 /// A cached operation. The first three take two sets, and the next two a set and a relation. The others take
-/// a set and a *position* in the variable order, and apply only the rules that begin there or later.
+/// a set and a position, and apply only the rules that begin there or later.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Op {
@@ -46,7 +45,7 @@ impl Op {
 
 #[derive(Clone, Copy, Default)]
 struct CacheEntry {
-    /// The *key*: the operation with its generation, from `Cache::key`. It is 0 for a free entry.
+    /// The operation with its generation, from `Cache::key`. It is 0 for a free entry.
     op: u32,
     a: u32,
     b: u32,
@@ -115,7 +114,6 @@ impl Cache {
         self.find(self.key(op), a, b)
     }
 
-    /// Looks up a result from the generation of the last fixpoint.
     pub fn get_at_fixpoint(&self, op: Op, a: u32, b: u32) -> Option<u32> {
         if self.fixpoint_generation == 0 {
             return None;
@@ -145,7 +143,6 @@ impl Cache {
         }
     }
 
-    /// Invalidates the results that depend on the rules.
     pub fn invalidate_rules(&mut self) {
         self.generation += 1;
     }

@@ -1,7 +1,6 @@
 //! Compiles a decision tree to relations, the form in which the symbolic search applies it to sets of states.
 //!
-//! A *tree* caches the runs of one Python method. Each path to a leaf is the *footprint* of one run, and a
-//! *gap* is a branch that no run has taken yet. Each of them becomes a relation:
+//! Each footprint and each gap becomes a relation:
 //!
 //! ```text
 //! x?                     compiled to
@@ -10,12 +9,8 @@
 //! +- others: a gap       a CompiledGap with the guard "x is neither 0 nor 1"
 //! ```
 //!
-//! A path also has *picks*: the alternatives that it takes at nondeterministic choices. Trees grow during the
-//! search, so `compile` is called again and again, and reuses the nodes that have not changed.
-//!
-//! Each variable of the state is a *slot*, and a set is encoded by a *group* of slots, which grows with new
-//! elements. A *blind update*, such as `x += 1`, maps a slot's old value to a new one by a table, which
-//! Python fills on demand.
+//! Trees grow during the search, so `compile` is called again and again, and reuses the nodes that have not
+//! changed.
 
 use std::sync::Arc;
 
@@ -32,7 +27,6 @@ use crate::util::hashing::FastMap;
 /// A footprint whose table has grown applies to more states than before, so it counts as a new one.
 pub type FootprintId = (u32, NodeId, usize);
 
-/// One compiled footprint.
 #[derive(Debug)]
 pub struct CompiledPath {
     pub leaf: Leaf,
@@ -44,7 +38,6 @@ pub struct CompiledPath {
     pub id: FootprintId,
 }
 
-/// One compiled decision tree.
 #[derive(Default, Clone)]
 pub struct CompiledTree {
     /// The number of footprints that the tree had when it was compiled; `None` if it must be compiled.
@@ -275,7 +268,6 @@ impl Compiler<'_> {
         CompiledPath { leaf, picks: self.picks.clone(), guard, transition, id }
     }
 
-    /// Returns the blind updates of a leaf.
     fn updates(&self, leaf: Leaf) -> &[u32] {
         let is_step = self.rules.forest.trees[self.tree as usize].kind == TreeKind::Step;
         match leaf {

@@ -1,18 +1,8 @@
 //! Exact counts of states and transitions.
 //!
-//! A set of states is a decision diagram in which each path to `UNIT` is one state. So the size of a node is
-//! the sum of the sizes of its children, and each node is visited once. A diagram of 100 nodes can have 2^100
-//! paths, so the counts are `Natural`s, of any size.
-//!
-//! A node tests one variable, and has an edge for each of its values. A `SetId` is the id of a set's top
-//! node. The two terminals are `EMPTY` (0), which has no state, and `UNIT` (1), which has one.
-//!
-//! An action is stored as a decision *tree*. Each path of that tree is one way in which the action can run.
-//! The path's *guard* is the condition on the state under which it is taken, and its *leaf* is the result. A
-//! guard is a `Relation`: a chain with one condition for each variable that it tests, which ends in
-//! `IDENTITY`.
-//!
-//! Once `is_aborted` is true, as after a time limit, the functions return early with meaningless counts.
+//! Each path to `UNIT` is one state. So the size of a node is the sum of the sizes of its children, and each
+//! node is visited once. A diagram of 100 nodes can have 2^100 paths, so the counts are `Natural`s, of any
+//! size.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,7 +14,6 @@ use super::space::SymbolicSpace;
 use crate::model::rules::Leaf;
 
 impl SymbolicSpace {
-    /// Returns the number of states in a set.
     pub fn count(&self, set: SetId) -> Natural {
         let live = self.mdd.reachable(&[set]);
         let mut counts = vec![Natural::default(); live.len()];
@@ -46,7 +35,6 @@ impl SymbolicSpace {
     /// Returns the number of transitions of one action (a decision `tree`) from a set, and the number of
     /// states that enable it.
     pub fn count_steps(&mut self, set: SetId, tree: u32) -> (Natural, Natural) {
-        // Only a leaf with an outcome is a transition. On the other paths, the action is disabled, say.
         let is_step = |path: &&Arc<CompiledPath>| matches!(path.leaf, Leaf::Outcome(_));
         let paths: Vec<Arc<CompiledPath>> =
             self.trees[tree as usize].paths.iter().filter(is_step).cloned().collect();
@@ -112,8 +100,6 @@ impl Counter<'_> {
             return cached.clone();
         }
         let mut sum = Natural::default();
-        // This visits the edges whose value satisfies the guard. `next` is the guard on the remaining
-        // variables.
         self.space.for_each_admitted_edge(set, relation, |Edge { child, .. }, next| {
             sum.add(&self.count_satisfying(child, next));
         });

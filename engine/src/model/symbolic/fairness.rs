@@ -1,6 +1,6 @@
 //! Symbolic fair-cycle detection, as a greatest fixpoint.
 //!
-//! A liveness property is violated if a fair run can stay forever in a *region*, such as the states that lack
+//! A liveness property is violated if a fair run can stay forever in a region, such as the states that lack
 //! the goal. Suppose that the region is {a, b}, with a step from a to b, and that `finish` is weakly fair, is
 //! enabled in both, and leaves the region. Neither state can reach a state of the region that disables
 //! `finish`, or a step of it that stays inside. So both are removed, and the property holds.
@@ -17,13 +17,7 @@
 //! often is never removed.
 //!
 //! A run may repeat one state forever, unless fairness forbids that. A step that changes nothing does not
-//! count as taking an action. Sets of states (`SetId`) and of steps (`Relation`) are decision diagrams, and
-//! the fixpoint uses two backward operations on them:
-//!
-//! * `under_relation(within, target, steps, false)`: the states of `within` with such a step into `target`.
-//! * `closure(within, goal, 0)`: the states of `within` that can reach `goal` without leaving `within`.
-//!
-//! The last argument of each serves only its own recursion.
+//! count as taking an action.
 
 use super::mdd::{EMPTY, SetId};
 use super::preimage::Preimage;
@@ -31,7 +25,6 @@ use super::relation::Relation;
 use super::space::SymbolicSpace;
 use crate::model::liveness::Fairness;
 
-/// The result of the fixpoint.
 pub struct FairStates {
     /// The states that remain. A fair run can stay in the region forever from each of them.
     pub states: SetId,
@@ -60,9 +53,7 @@ struct Fixpoint<'s> {
 
 impl SymbolicSpace {
     /// Returns the states from which a fair run can stay in `region` and visit `recurrent` infinitely often.
-    ///
-    /// `reachable` is the set of all states. `fairness` is indexed by each action's number, which is called
-    /// `tree` because the engine keeps the action's steps in a decision tree.
+    /// `reachable` is the set of all states, and `fairness` is indexed by tree.
     pub fn find_fair_states(
         &mut self,
         reachable: SetId,
@@ -97,8 +88,7 @@ impl SymbolicSpace {
 }
 
 impl Fixpoint<'_> {
-    /// Removes states until each of the rest can reach a recurrent state and meet every obligation. A limit
-    /// or an interrupt aborts the computation, and the result is then meaningless.
+    /// Removes states until each of the rest can reach a recurrent state and meet every obligation.
     fn compute(&mut self, mut states: SetId) -> SetId {
         loop {
             let recurrent = self.preimage.space.intersection(states, self.recurrent);

@@ -1,9 +1,6 @@
 //! Applies relations to sets of states: the image, the successors, and the states that satisfy a guard.
 //!
-//! A set is a decision diagram, which tests one slot (variable) at each *position* of the variable order. A
-//! slot that a path skips holds 0. A *relation* is a chain of *lines* in the same order, one for each slot
-//! that it reads or writes. A line has a *row* for each value that it admits, with the new value and the rest
-//! of the chain. An operation descends through the set and the relation together:
+//! An operation descends through the set and the relation together:
 //!
 //! ```text
 //! set        {x=0 y=0,  x=1 y=0,  x=1 y=1}
@@ -11,15 +8,8 @@
 //! image      {x=2 y=1}
 //! ```
 //!
-//! A *guard* is a relation that changes nothing, so its image is a subset. A *sum* is a union of relations.
-//! `IDENTITY` is the end of a chain, and `EMPTY_RELATION` admits no state.
-//!
-//! `successors` and `enabled_states` apply the relations of all the model's steps at once. They find them in
-//! `RuleTable`, which has a *cell* for each position and value, with the relations that begin there (at their
-//! *top position*).
-//!
-//! An operation is *aborted* if it reaches a limit, such as on time or nodes. It then returns at once with a
-//! meaningless result, and `cache_result` stores nothing.
+//! The image under a guard is a subset. `successors` and `enabled_states` apply the relations of all the
+//! model's steps at once, which they find in the `RuleTable`.
 
 use super::cache::Op;
 use super::mdd::{EMPTY, Edge, SetId};
@@ -122,10 +112,9 @@ impl SymbolicSpace {
 
     /// Returns the image of a set under a relation.
     ///
-    /// An effect such as `x + 1` is a table that Python fills on demand, so the new value of a row may be
-    /// unknown. `is_defined` then records the needed entry in `missing`, and the row is skipped, which leaves
-    /// the image incomplete. Once the table has grown, the step is compiled to a different relation. So a
-    /// cached incomplete image is not used for it again.
+    /// A row whose new value is still unknown is skipped (see `is_defined`), which leaves the image
+    /// incomplete. Once the table of its blind update has grown, the step is compiled to a different
+    /// relation. So a cached incomplete image is not used for it again.
     pub fn image(&mut self, set: SetId, relation: Relation) -> SetId {
         if relation == EMPTY_RELATION {
             return EMPTY;
@@ -202,7 +191,6 @@ impl SymbolicSpace {
         if let Some(cached) = self.cache.get(Op::Successors, set, from) {
             return cached;
         }
-        // If the set skips the position, all its states hold 0 there.
         let result = if from < end {
             let below = self.successors(set, from + 1);
             self.apply_steps(from, &[Edge { value: 0, child: set }], &[Edge { value: 0, child: below }])
@@ -283,7 +271,7 @@ impl SymbolicSpace {
     /// Returns the set below that point, or `None` if there is no such path.
     ///
     /// Calls `visit` with each position and value on the path, from the bottom up. Prefers the highest values
-    /// if `prefer_last` is set, and otherwise the lowest. After an abort, `None` is meaningless.
+    /// if `prefer_last` is set, and otherwise the lowest.
     pub fn descend(
         &mut self,
         set: SetId,
@@ -310,7 +298,6 @@ impl SymbolicSpace {
                 }
             }
         }
-        // Only the presence of the entry matters, and not its value 1.
         self.cache_result(Op::Unsatisfiable, set, relation, 1);
         None
     }

@@ -1,8 +1,8 @@
 //! Sets of states as zero-suppressed multi-valued decision diagrams (MDDs).
 //!
-//! A state gives a number to each *slot* (variable). A node tests one slot, and has an edge for each value
-//! that occurs, to the set of the values of the remaining slots. A slot that a path skips holds 0. With the
-//! slots x and y, the set {(0, 0), (2, 0), (2, 1)} is:
+//! A node tests one slot, and has an edge for each value that occurs, to the set of the values of the
+//! remaining slots. A slot that a path skips holds 0. With the slots x and y, the set {(0, 0), (2, 0), (2,
+//! 1)} is:
 //!
 //! ```text
 //! x?
@@ -23,12 +23,10 @@ use super::order::{END, VariableOrder};
 /// A set of states, as the id of its top node. Inner nodes have ids from 2 on.
 pub type SetId = u32;
 
-/// The empty set.
 pub const EMPTY: SetId = 0;
 /// The set of the one state in which all remaining slots hold 0.
 pub const UNIT: SetId = 1;
 
-/// A value and the child that it leads to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Edge {
     pub value: u32,
@@ -47,15 +45,13 @@ pub fn find_child(edges: &[Edge], value: u32) -> SetId {
 /// recursive caller may build a child between two pushes, because `make_node` pops the child's edges again.
 /// An edge to `EMPTY` must be left out, so that each set has only one representation.
 pub struct Mdd {
-    /// The order in which every path tests the slots. A slot's *position* is its index in that order.
     pub order: VariableOrder,
     /// The slot that each node tests. `EMPTY` and `UNIT` test none, and have `END`, which is `u32::MAX`.
     slots: Vec<u32>,
     /// The index of each node's first edge, followed by the total number of edges.
     starts: Vec<u32>,
     edges: Vec<Edge>,
-    /// The *unique table*, which finds an existing node by its slot and edges, so that none is built twice.
-    /// It is a hash table of node ids with linear probing, and with 0 for a free entry.
+    /// The unique table: a hash table of node ids with linear probing, and with 0 for a free entry.
     table: Vec<SetId>,
     /// The edges of the nodes under construction.
     pub stack: Vec<Edge>,
@@ -124,7 +120,6 @@ impl Mdd {
         node
     }
 
-    /// Returns the node with a single edge.
     pub fn make_single_edge(&mut self, slot: u32, value: u32, child: SetId) -> SetId {
         if child == EMPTY {
             return EMPTY;

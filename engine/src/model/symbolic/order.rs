@@ -1,9 +1,7 @@
-//! The variable order of the decision diagrams: the sequence in which they test the slots (variables) of a
-//! state.
+//! The variable order of the decision diagrams.
 //!
-//! A slot's *position* is its index in that sequence, and position 0 is at the root. In the order
-//! `[2, 0, 1]`, slot 2 has position 0. Slot numbers need not be consecutive: in a refinement check, the
-//! slots of the abstract model are numbered from a high number on.
+//! Position 0 is at the root. In the order `[2, 0, 1]`, slot 2 has position 0. Slot numbers need not be
+//! consecutive: in a refinement check, the slots of the abstract model are numbered from a high number on.
 
 /// The position of the terminal nodes, after every slot.
 pub const END: u32 = u32::MAX;
@@ -56,8 +54,7 @@ impl VariableOrder {
         self.positions.get(slot as usize).is_some_and(|&position| position != END)
     }
 
-    /// Inserts a new slot. Existing diagrams stay valid: a diagram that does not test a slot means that the
-    /// slot holds 0, so their states get the value 0 for the new slot.
+    /// Inserts a new slot. Existing diagrams stay valid, and their states get the value 0 for it.
     pub fn insert(&mut self, slot: u32, position: u32) {
         self.slots.insert(position as usize, slot);
         self.rebuild_positions();

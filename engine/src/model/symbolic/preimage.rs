@@ -1,8 +1,8 @@
 //! Preimage computation and backward saturation, restricted to a given set.
 //!
-//! The *preimage* of a target set is the set of states that have a step into it. A step determines the new
-//! value of a slot from the old one, but not the reverse: after `x := 0`, any old value is possible. So each
-//! operation takes a set `within`, usually of reachable states, and returns only sources from it:
+//! A step determines the new value of a slot from the old one, but not the reverse: after `x := 0`, any old
+//! value is possible. So each operation takes a set `within`, usually of reachable states, and returns only
+//! sources from it:
 //!
 //! ```text
 //! within     {x=0, x=1, x=2}
@@ -10,14 +10,6 @@
 //! target     {x=0}
 //! preimage   {x=1, x=2}       the step from x=0 changes nothing, and so does not count
 //! ```
-//!
-//! A *slot* is a variable of the state, and its *position* is its place in the variable order. A set of
-//! states is a decision diagram, whose nodes have an edge for each value of one slot. The edge's *child* is
-//! the set of the values of the later slots. A slot that a path skips holds 0.
-//!
-//! A step is a *relation*, whose *top position* is the first one that it reads or writes. It has *rows* for
-//! the values of that slot. A row gives the new value (`after`), and the relation for the later slots
-//! (`next`). `IDENTITY` leaves all later slots unchanged.
 //!
 //! The two diagrams are traversed together. Each value in `within` selects a row, whose new value selects the
 //! child to follow in the target. Take the slots (x, y), the step `x := 0; y := y + 1`, `within` = {(0, 0),
@@ -32,13 +24,9 @@
 //! So the preimage is {(0, 0), (1, 0)}. `closure` repeats the preimage to a fixpoint. As in forward
 //! saturation, the steps that involve only the last slots come first.
 //!
-//! Python computes new values such as y + 1 on demand, and until then a row is not *defined*. Such rows are
-//! skipped. That loses no source if the forward search has expanded the states of `within`, because it has
-//! then needed every row of their enabled steps. Otherwise `is_defined` lists the row as missing; the
-//! liveness check asserts that none is.
-//!
-//! The space is *aborted* when it reaches a limit, such as that on time. The operations then return early,
-//! with incomplete results.
+//! Rows whose new value Python has not computed yet are skipped. That loses no source if the forward search
+//! has expanded the states of `within`, because it has then needed every row of their enabled steps.
+//! Otherwise `is_defined` lists the row as missing; the liveness check asserts that none is.
 
 use std::hash::Hash;
 
@@ -61,8 +49,7 @@ impl SymbolicSpace {
         Preimage::new(self).under_relation(within, target, steps, false)
     }
 
-    /// Returns the union of the relations of a tree's steps. Each path of the decision tree that ends in an
-    /// outcome is one step. On the other paths, the action is disabled or raises an exception.
+    /// Returns the union of the relations of a tree's steps.
     pub fn step_relation(&mut self, tree: u32) -> Relation {
         let steps = self.trees[tree as usize].paths.iter();
         let steps = steps.filter(|path| matches!(path.leaf, Leaf::Outcome(_))).map(|path| path.transition);
@@ -199,8 +186,8 @@ impl Preimage<'_> {
     }
 
     /// Handles the steps whose top is `position`, for the states that have `value` there and continue with
-    /// `child`. Adds to `sources` the states of `child` from which such a step leads into
-    /// `targets(new value)`. The table's *cell* for a position and a value has the rows of all these steps.
+    /// `child`. Adds to `sources` the states of `child` from which such a step leads into `targets(new
+    /// value)`.
     fn add_cell_sources(
         &mut self,
         position: u32,

@@ -1,19 +1,14 @@
 //! Brings the symbolic space up to date with the method runs that Python has recorded.
 //!
-//! Each method with its arguments has a decision *tree*, in which each path is the *footprint* of one run.
-//! `prepare` compiles each footprint to two *relations*, which are chains of conditions and writes in the
-//! variable order. Its `guard` has only the conditions, and its `transition` has the writes too.
-//!
-//! It then enters the relations in the `table`, under the position of their first variable (*slot*) and each
-//! value that they admit there. If x is at position 0, and y after it:
+//! `prepare` compiles each footprint to a guard and a transition. It then enters both in the `table`, under
+//! their top position and each value that they admit there. If x is at position 0, and y after it:
 //!
 //! ```text
 //! footprint                   cell                   in its `steps`          in its `guards`
 //! if x = 1: x := 2, y := 5    position 0, value 1    1 -> 2, then "y := 5"   IDENTITY, the empty chain
 //! ```
 //!
-//! A footprint that ends in a violation, an exception or a goal is entered as a *probe* instead: a condition
-//! that sets of states are tested for.
+//! A footprint that ends in a violation, an exception or a goal is entered as a probe instead.
 
 use std::sync::Arc;
 
@@ -50,7 +45,6 @@ impl SymbolicSpace {
         self.cache.invalidate_rules();
     }
 
-    /// Recompiles the given trees.
     pub fn recompile(&mut self, trees: &[u32]) {
         let shared = Arc::clone(&self.rules);
         let rules = shared.read().expect("rules are not poisoned");
@@ -103,8 +97,8 @@ impl SymbolicSpace {
         slots.filter(|&other| order.contains(other)).map(|other| order.position(other)).max()
     }
 
-    /// Records a *fixpoint*: the reachable set is closed under all current steps, and has no violation or
-    /// exception. Its states need only the footprints that are learned later, which the table marks as *new*.
+    /// Records a fixpoint: the reachable set is closed under all current steps, and has no violation or
+    /// exception. Its states need only the footprints that are learned later.
     pub fn mark_fixpoint(&mut self) {
         let paths = self.trees.iter().flat_map(|tree| tree.paths.iter());
         self.table.fixpoint_footprints = paths.map(|path| path.id).collect();
@@ -121,13 +115,12 @@ impl SymbolicSpace {
         for (tree, compiled) in trees.iter().enumerate() {
             let kind = rules.forest.trees[tree].kind;
             // A step property is about two states, so it cannot be probed in a set of states. Python checks
-            // it separately. A `Continuation` is the part of such a property that reads the other state.
+            // it separately.
             let is_step_property = matches!(kind, TreeKind::StepProperty | TreeKind::Continuation);
             if self.reached_goals[tree] || is_step_property || (properties_only && kind == TreeKind::Step) {
                 continue;
             }
             self.probes.extend(build_probes(tree as u32, kind, compiled));
-            // For a step, `Leaf::Outcome` means that it is enabled and does not raise.
             let has_effect = |path: &&Arc<CompiledPath>| {
                 matches!(path.leaf, Leaf::Outcome(_)) && path.transition != IDENTITY
             };

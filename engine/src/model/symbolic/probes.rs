@@ -1,6 +1,5 @@
 //! Probes: the tests of whether a set of states has a violation, an exception, a reached goal or a gap.
 //!
-//! A method's decision *tree* has one path for each recorded run. A *gap* is a branch that no run has taken.
 //! The tree of the invariant `x < 2`, after runs on 0 and on 2, gives two probes:
 //!
 //! ```text
@@ -9,10 +8,8 @@
 //! Gap         x is neither 0 nor 2
 //! ```
 //!
-//! A set is a decision diagram, which tests one variable at each *position*; a variable that a path skips
-//! holds 0. A condition is a *relation*, a chain of tests in the same order. `run_probes` descends through
-//! the diagram. At each edge, the table's `Cell` for that position and value has the conditions that begin
-//! there.
+//! `run_probes` descends through the diagram. At each edge, the table's `Cell` for that position and value
+//! has the conditions that begin there.
 
 use std::sync::Arc;
 
@@ -66,7 +63,6 @@ pub struct ProbeCondition {
     pub id: Option<FootprintId>,
 }
 
-/// Builds the probes of a tree.
 pub fn build_probes(tree: u32, kind: TreeKind, compiled: &CompiledTree) -> Vec<Probe> {
     let condition =
         |gap: &CompiledGap| ProbeCondition { picks: gap.picks.clone(), relation: gap.relation, id: None };
@@ -86,8 +82,7 @@ pub fn build_probes(tree: u32, kind: TreeKind, compiled: &CompiledTree) -> Vec<P
     probes
 }
 
-/// Returns the kind of probe that a footprint belongs to, if any. `Always` is an invariant, and `Sometimes`
-/// is a goal. For such predicates, the outcome 0 is false and 1 is true.
+/// Returns the kind of probe that a footprint belongs to, if any.
 fn probe_kind_of(kind: TreeKind, leaf: Leaf) -> Option<ProbeKind> {
     match (kind, leaf) {
         (_, Leaf::Raised(_)) => Some(ProbeKind::Raised),
@@ -121,8 +116,7 @@ impl SymbolicSpace {
     /// Runs the probes of one cell that look for violations and exceptions. `child` is the set below the
     /// cell's value.
     ///
-    /// `only_new` selects the probes that were added since the reachable states were last completed. The
-    /// states of that time have been tested with all others.
+    /// `only_new` selects the new probes. The states of the last fixpoint have been tested with all others.
     pub fn run_failure_probes(&mut self, position: u32, value: u32, child: SetId, only_new: bool) {
         self.run_cell_probes(child, position, value, |cell| &cell.failures, only_new);
     }
@@ -138,7 +132,6 @@ impl SymbolicSpace {
     ) {
         let Some(cell) = self.table.cell(position, value) else { return };
         let (probes, count) = (select_probes(cell), select_probes(cell).all.len());
-        // `any` is the union of the selected probes. If no state satisfies it, none needs a test of its own.
         let any = if only_new { probes.any_new } else { probes.any };
         if any == EMPTY_RELATION || !self.is_satisfiable(child, any) {
             return;
@@ -164,7 +157,6 @@ impl SymbolicSpace {
         }
     }
 
-    /// Records that a state satisfies a probe.
     pub fn record_hit(&mut self, probe: u32) {
         self.probe_hits[probe as usize] = true;
         if self.stops_at_findings && self.probes[probe as usize].kind.is_failure() {

@@ -1,9 +1,9 @@
 //! Symbolic refinement checking: every step must map to a step of the abstract model, or change nothing
 //! there.
 //!
-//! The decision diagram gets two more slots (variables) for each slot of the abstract model, for its values
-//! before and after a step. The mapping writes them, and concrete steps leave them unchanged. Python then
-//! applies these operations to the reachable states; in the example, the mapping is `total = x + y`:
+//! The decision diagram gets two more slots for each slot of the abstract model, for its values before and
+//! after a step. The mapping writes them, and concrete steps leave them unchanged. Python then applies these
+//! operations to the reachable states; in the example, the mapping is `total = x + y`:
 //!
 //! ```text
 //!                           x  y  total before  total after
@@ -14,21 +14,11 @@
 //! abstract_changes                1             2
 //! ```
 //!
-//! The last operation drops the concrete slots, and the *pairs* of abstract states whose two sides are equal.
-//! Few pairs are left. `subtract_abstract_steps` removes those that a *footprint* of the abstract model
-//! allows: a recorded run of one of its methods. Python runs the abstract model on the rest, and a pair that
-//! still remains is a violation.
+//! The last operation drops the concrete slots, and the pairs of abstract states whose two sides are equal.
+//! Few pairs are left. `subtract_abstract_steps` removes those that a footprint of the abstract model allows.
+//! Python runs the abstract model on the rest, and a pair that still remains is a violation.
 //!
-//! Terms:
-//!
-//! * A set of states is a multi-valued decision diagram (MDD), which tests the slots in a fixed order. A
-//!   slot's *position* is its index in that order. A slot without a position holds 0 in every state.
-//! * A *relation* tests and rewrites slots, and `image` applies it to every state of a set. It is a chain of
-//!   `Line`s, one for each slot that it touches, and is built from its end, `IDENTITY`, backwards.
-//! * Each model has a `RuleSet`, with a decision *tree* of footprints for each method and its arguments. A
-//!   footprint has a *path*, which is what the run read, and an *outcome*, which is what it wrote.
-//! * A *blind update* is a write that applies a function to a slot that the run has not read, such as an
-//!   increment. Python computes that function on demand, one old value at a time.
+//! A slot without a position holds 0 in every state.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,7 +80,6 @@ impl SymbolicSpace {
             let mut compiled = CompiledTree::default();
             let (order, abort) = (&self.mdd.order, &self.abort);
             compile(&mut compiled, &rules, order, &mut self.relations, abort, tree, abstract_base);
-            // The relation is the union of the footprints that end in an outcome, and not in an exception.
             let paths = compiled.paths.iter().filter(|path| matches!(path.leaf, Leaf::Outcome(_)));
             let relation = self.relations.sum(&self.mdd.order, paths.map(|path| path.transition).collect());
             result = if relation == EMPTY_RELATION { result } else { self.image(result, relation) };

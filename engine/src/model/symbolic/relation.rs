@@ -1,7 +1,7 @@
 //! Transition relations as chains of guards and effects, with one link for each slot, in the variable order.
 //!
-//! A *line* covers one slot (variable): the values that it admits, their new values, and the next line. It is
-//! tabulated as one *row* for each admitted value. The step "if x is not 0 and y is 0, set y to 1" is:
+//! A *line* covers one slot: the values that it admits, their new values, and the next line. It is tabulated
+//! as one `Row` for each admitted value. The step "if x is not 0 and y is 0, set y to 1" is:
 //!
 //! ```text
 //! line 2   slot x   rows 1 -> 1 and 2 -> 2   next: line 1
@@ -13,10 +13,6 @@
 //!
 //! A *sum* is a union of relations. It can have several rows for one value, one for each new value. `lookup`
 //! has an example.
-//!
-//! Each slot numbers its values from 0, and gains values while the search discovers them. The `RuleSet` has
-//! the current number of values of each slot, and the tables of the functions that guards and effects use.
-//! Python computes those tables.
 
 use super::order::VariableOrder;
 use crate::model::rules::RuleSet;
@@ -38,7 +34,7 @@ pub enum Guard {
     Is(u32),
     NonZero,
     NotAmong(Vec<u32>),
-    /// A *view*, which is a tabulated function of the value, has this result.
+    /// A `View` of the value has this result.
     View {
         view: u32,
         result: u32,
@@ -66,7 +62,7 @@ impl Guard {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Effect {
     Write(u32),
-    /// A *blind update*: a function such as `x + 1`, whose table maps the old value to the new one.
+    /// A blind update, such as `x + 1`.
     ///
     /// `defined` is the number of entries in the table. Rows are never recomputed, so a line keeps its
     /// `UNDEFINED` rows. Once the table has grown, the greater `defined` makes the same step a different
@@ -136,7 +132,6 @@ enum RelationData {
 
 const NOT_COMPUTED: (u32, u32) = (u32::MAX, 0);
 
-/// All lines and sums.
 #[derive(Default)]
 pub struct Relations {
     /// Indexed by id minus one.
@@ -218,7 +213,6 @@ impl Relations {
         entry.covered = size;
     }
 
-    /// Returns the first slot of a relation.
     #[inline]
     pub fn slot(&self, relation: Relation) -> u32 {
         match &self.relations[relation as usize - 1] {

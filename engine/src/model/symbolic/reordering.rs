@@ -1,15 +1,13 @@
 //! Rebuilds sets of states for a given variable order of the decision diagrams.
 //!
-//! A node tests one *slot* (variable), and has an edge for each of its values. A slot that a path skips holds
-//! 0. So the set of a node of x is the union, over its edges, of the child's states with x set to the edge's
-//! value:
+//! The set of a node of x is the union, over its edges, of the child's states with x set to the edge's value:
 //!
 //! ```text
 //! node of x       1 -> {y=5},  2 -> {y=0, y=7}
 //! its set         "x := 1" applied to {y=5},  and  "x := 2" applied to {y=0, y=7}
 //! ```
 //!
-//! `image` applies such a write, wherever x is in the new order. `UNIT` is the set of the state of all zeros.
+//! `image` applies such a write, wherever x is in the new order.
 
 use std::sync::Arc;
 

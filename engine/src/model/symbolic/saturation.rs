@@ -1,9 +1,8 @@
 //! Reachability by saturation.
 //!
 //! See Ciardo, Lüttgen and Siminiceanu, "Saturation: an efficient iteration strategy for symbolic state-space
-//! generation" (TACAS 2001). A set of states is a decision diagram, which tests one slot (variable) at each
-//! *position*. A step's *top* is the first position that it reads or writes, and to *fire* it means to add
-//! its image. A node is *saturated* if it is closed under all steps whose top is its position or a later one.
+//! generation" (TACAS 2001). To fire a step is to add its image. A node is saturated if it is closed under
+//! all steps whose top is its position or a later one.
 //!
 //! Nodes are saturated bottom-up. With the order x, y and two independent counters, the node for y first gets
 //! all values of y. Each step of x then adds an edge to that finished node. A breadth-first search would
@@ -15,17 +14,11 @@
 //!   such as "if x = 0: x := 1" must still be fired at a skipped position, between a node and its parent.
 //! * An image is saturated after it is complete, not while it is built. Cached images then stay valid when
 //!   steps are added, and it measured faster on Raft.
-//! * Python learns new steps between two saturations. The *last fixpoint* is the last time that the reachable
-//!   states were complete. A set that is closed under the steps known then needs only the *new* steps.
+//! * Python learns new steps between two saturations. A set that was closed at the last fixpoint needs only
+//!   those.
 //!
-//! Each set that has grown is also tested for violations and exceptions (*failure probes*), so that the
-//! search stops early. An aborted saturation returns a set between its input and the reachable states.
-//!
-//! `table` has a *cell* for each position and value, with the steps whose top is that position and that admit
-//! that value. Each *row* of a cell has the value `after` the step, and the relation `next` for the later
-//! positions. So "if x = 1: x := 2, y := 5" is in the cell of x and 1, with `after` 2 and `next` "y := 5".
-//! `table.step_positions` has the positions whose cell for 0 has steps. `END` is the position of the terminal
-//! nodes, after all others.
+//! Each set that has grown is also probed for violations and exceptions, so that the search stops early. An
+//! aborted saturation returns a set between its input and the reachable states.
 
 use super::cache::Op;
 use super::mdd::{EMPTY, Edge, SetId, find_child};
@@ -130,8 +123,7 @@ impl SymbolicSpace {
                 let Ok(index) = edges.binary_search_by_key(&value, |edge| edge.value) else { break };
                 let child = edges[index].child;
                 next_row += 1;
-                // The new value may come from a table that Python fills on demand. If the entry is missing
-                // and needed, `is_defined` requests it, and the row is skipped in this saturation.
+                // If the new value is unknown, the row is skipped in this saturation.
                 if !self.is_defined(row, child) {
                     continue;
                 }

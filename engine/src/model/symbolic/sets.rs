@@ -1,7 +1,6 @@
 //! Union, difference and intersection of sets of states, and the values that each slot takes in a set.
 //!
-//! A set is a node of a decision diagram. The node tests one slot (variable), and has an edge from each value
-//! to the set of the remaining slots. The three operations pair the edges of two nodes by value, and recurse:
+//! The three operations pair the edges of two nodes by value, and recurse:
 //!
 //! ```text
 //! a        x: 0 -> A0, 1 -> A1
@@ -9,14 +8,7 @@
 //! union    x: 0 -> A0, 1 -> union(A1, B1), 2 -> B2
 //! ```
 //!
-//! A slot that a node skips holds 0. So if b tests a later slot than x, it counts as `x: 0 -> b`.
-//!
-//! The diagram `mdd` has two terminal nodes: `EMPTY` (number 0), and `UNIT` (number 1), the one state in
-//! which all remaining slots hold 0. A slot's *position* is its place in the variable order, and terminals
-//! have the position `END`.
-//!
-//! An operation is *aborted* when a limit is reached. It then returns at once, with a result that may be
-//! wrong, and that is therefore not cached.
+//! If b tests a later slot than x, it counts as `x: 0 -> b`.
 
 use super::cache::Op;
 use super::mdd::{EMPTY, Edge, SetId, UNIT};
@@ -172,7 +164,6 @@ impl SymbolicSpace {
         };
         skip(0, self.mdd.position(set));
         let live = self.mdd.reachable(&[set]);
-        // The nodes from 2 on are not terminal, and a node has a higher number than its children.
         for node in (2..=set).filter(|&node| live[node as usize]) {
             if self.is_aborted() {
                 break;
@@ -194,7 +185,6 @@ impl SymbolicSpace {
             }
             values.sort_unstable();
         }
-        // The slots from `ABSTRACT_BASE` on are those of the abstract model of a refinement check.
         slot_values.truncate(order.count_below(ABSTRACT_BASE));
         slot_values
     }

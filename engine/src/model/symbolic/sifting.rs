@@ -4,18 +4,13 @@
 //! needs a few nodes for each pair. The order a1, a2, ..., b1, b2, ... needs one for each combination of the
 //! a's.
 //!
-//! *Sifting* moves each slot (variable) in turn through all *positions* of the order, and then back to the
-//! best one. It does so by swaps of two adjacent slots, which touch only their nodes. See Rudell, "Dynamic
-//! variable ordering for ordered binary decision diagrams" (ICCAD 1993).
+//! Sifting moves each slot in turn through all positions of the order, and then back to the best one. It does
+//! so by swaps of two adjacent slots, which touch only their nodes. See Rudell, "Dynamic variable ordering
+//! for ordered binary decision diagrams" (ICCAD 1993).
 //!
-//! The cost of an order is not only its nodes. A *footprint*, one recorded run of a step, *spans* the
-//! positions from the first to the last slot that it uses, and applying it visits all nodes between them. So
-//! a node counts once more for each footprint that spans it.
-//!
-//! The diagrams are multi-valued (MDDs), and stand for sets of states. A node tests one slot, and has an edge
-//! for each value that occurs. They are *zero-suppressed*: a slot that a path skips holds 0, so a node whose
-//! only edge is for 0 is left out. The ids 0 and 1 are the terminals `EMPTY` and `UNIT`, the set of the one
-//! state whose remaining slots are all 0. Position 0 is at the top.
+//! The cost of an order is not only its nodes. A footprint spans the positions from the first to the last
+//! slot that it uses, and applying it visits all nodes between them. So a node counts once more for each
+//! footprint that spans it.
 
 use std::sync::Arc;
 
@@ -84,8 +79,7 @@ struct Sifter<'w> {
     /// For each position, its nodes by their edges (the unique table).
     levels: Vec<FastMap<Vec<Edge>, SetId>>,
     spans: Spans,
-    /// The objective: the sum of `cost_at` over all positions. A position costs its number of nodes, times
-    /// (1 + the number of footprints that span it).
+    /// The objective: the sum of `cost_at` over all positions.
     cost: usize,
     /// The number of nodes and edges visited so far.
     effort: usize,
@@ -297,7 +291,6 @@ impl Sifter<'_> {
             let mut ids: Vec<SetId> = level.values().copied().collect();
             ids.sort_unstable(); // ids must not depend on hash table order
             for id in ids {
-                // `make_node` takes its edges from `mdd.stack`, from the index `base` on.
                 let base = mdd.stack.len();
                 let edges = self.nodes[id as usize].edges.iter();
                 mdd.stack.extend(

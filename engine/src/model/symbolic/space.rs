@@ -1,11 +1,10 @@
 //! The symbolic state space: the decision diagrams (MDDs) of one model, together with its compiled rules.
 //!
-//! The *rules* are the model's methods as far as Python has run them: one decision *tree* for each method
-//! with its arguments, in which each path is one run. Python repeats these calls:
+//! Python repeats these calls:
 //!
-//! 1. `prepare` compiles each run to a *relation* between states, such as "if x = 1: x := 2, y := 5".
+//! 1. `prepare` compiles each footprint to a relation, such as "if x = 1: x := 2, y := 5".
 //! 2. `saturate` computes the states that those relations reach.
-//! 3. `run_probes` tests them with the *probes*: does a state violate a property, or has no run covered it?
+//! 3. `run_probes` tests them: does a state violate a property, or does no footprint cover it?
 //! 4. Python runs the method on a state that is not covered, and goes back to 1.
 //!
 //! This file has the data. The other modules add their operations to `SymbolicSpace`.
@@ -31,16 +30,13 @@ pub struct SymbolicSpace {
     pub cache: Cache,
     pub relations: Relations,
     pub table: RuleTable,
-    /// The compiled form of each tree.
     pub trees: Vec<CompiledTree>,
-    /// `RuleSet::growth_count` when the variable order and the relations last adapted to the rules. That
-    /// counter rises whenever a *slot* (variable) is added or gains a value.
+    /// `RuleSet::growth_count` when the variable order and the relations last adapted to the rules.
     pub growth_count: Option<u64>,
     pub probes: Vec<Probe>,
     /// For each probe, whether a state has satisfied it.
     pub probe_hits: Vec<bool>,
-    /// The entries that Python must add to the tables of *blind updates*, which map a slot's old value to a
-    /// new one. They are (update, old value) pairs.
+    /// The entries that Python must add to the tables of blind updates, as (update, old value) pairs.
     pub missing: BTreeSet<(u32, u32)>,
     /// For each tree, whether it is a goal that has been reached and needs no more probing.
     pub reached_goals: Vec<bool>,
@@ -49,16 +45,14 @@ pub struct SymbolicSpace {
     pub max_bytes: usize,
     /// Saturation is aborted above this number of nodes, including dead ones.
     pub max_nodes: usize,
-    /// The number of live nodes after the variable order was last improved, which is called *sifting*.
+    /// The number of live nodes after the last sifting.
     pub nodes_after_sifting: usize,
     /// Whether a violation or an exception aborts the current operation.
     pub stops_at_findings: bool,
-    /// The abstract model, for refinement checking.
     pub abstract_model: Option<AbstractModel>,
 }
 
 impl SymbolicSpace {
-    /// Creates a space whose diagrams test the slots in this `order`.
     pub fn new(rules: Arc<RwLock<RuleSet>>, order: Vec<u32>, max_bytes: usize) -> SymbolicSpace {
         SymbolicSpace {
             rules,
@@ -107,8 +101,8 @@ impl SymbolicSpace {
         })
     }
 
-    /// Returns whether the new value is known in a `row`, the part of a relation for one value of one slot.
-    /// It is `UNDEFINED` if the table of a blind update lacks the entry.
+    /// Returns whether the new value of a row is known. It is not if the table of a blind update lacks the
+    /// entry.
     ///
     /// `child` is the diagram below the edge that the row is applied to. The entry is added to `missing` only
     /// if a state of `child` satisfies the rest of the relation, since the step is disabled otherwise.

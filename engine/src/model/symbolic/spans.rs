@@ -1,12 +1,11 @@
 //! Counts, for each position of the variable order, the footprints that span it.
 //!
-//! A *footprint* is one recorded run of a step, and *spans* the positions from the first to the last slot
-//! (variable) that it reads or writes. In the order a, b, c, d, footprints on {a, c} and on {c, d} give the
-//! counts 1, 1, 2, 1. Sifting swaps adjacent slots, and `swap` keeps the counts up to date.
+//! A footprint spans the positions from the first to the last slot that it reads or writes. In the order a,
+//! b, c, d, footprints on {a, c} and on {c, d} give the counts 1, 1, 2, 1. Sifting swaps adjacent slots, and
+//! `swap` keeps the counts up to date.
 
 use crate::util::hashing::FastMap;
 
-/// The range of positions that each footprint spans.
 pub struct Spans {
     /// The first and last position of each footprint.
     ends: Vec<(usize, usize)>,

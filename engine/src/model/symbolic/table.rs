@@ -1,9 +1,5 @@
 //! The relations of all steps and probes, indexed by where they begin.
 //!
-//! A *relation* is a chain of conditions and writes in the variable order of the decision diagrams. Its *top
-//! position* is the first position in that order that it reads or writes. A *probe* is a relation that tests
-//! whether a set has a state of some kind, such as one that violates a property.
-//!
 //! An operation that descends through a diagram needs, at each edge, the relations that begin there. So the
 //! table has a `Cell` for each position and value. If x has position 0:
 //!
@@ -12,15 +8,7 @@
 //! if x = 1: x := 2, y := 5     position 0, value 1   new value 2, and the rest "y := 5"
 //! ```
 //!
-//! The *last fixpoint* is the last time that the reachable states were completed. What was added since is
-//! *new*, and only that must be applied to those states again.
-//!
-//! A step is identified by its *footprint*: the recorded run of a Python method that it was compiled from.
-//! The search learns footprints as it goes, which is why there are new steps after a fixpoint.
-//!
-//! The owner fills the table in three steps. It calls `reset`. For each relation, it adds an entry to
-//! `cell_mut` of the top position and of each value that the relation admits there. Then it calls `finish`.
-//! In the example, the entry is a `Row` with `before` 1, `after` 2, and "y := 5" as `next`.
+//! To fill the table, call `reset`, add the entries of each relation with `cell_mut`, and call `finish`.
 
 use super::abort::AbortFlag;
 use super::compile::FootprintId;
@@ -57,7 +45,6 @@ impl Default for ProbeEntries {
 
 impl ProbeEntries {
     fn finish(&mut self, order: &VariableOrder, relations: &mut Relations) {
-        // The `sum` of relations is their union.
         self.any = relations.sum(order, self.all.iter().map(|entry| entry.next).collect());
         let new_entries = self.all.iter().filter(|entry| entry.is_new);
         self.any_new = relations.sum(order, new_entries.map(|entry| entry.next).collect());
@@ -74,7 +61,6 @@ pub struct Cell {
     pub new_steps: Vec<Row>,
     /// The rest of each step's guard, for finding the states in which a step is enabled.
     pub guards: Vec<Relation>,
-    /// All probes.
     pub probes: ProbeEntries,
     /// The probes for violations and exceptions. They end a search, and so must be run as early as possible.
     pub failures: ProbeEntries,

@@ -1,19 +1,7 @@
 //! Extracts single states and steps from sets of states, for traces and for Python.
 //!
-//! A set is a decision diagram, in which each path is one state, and a slot (variable) that the path skips
-//! holds 0.
-//!
-//! * `find_witness` follows one path that satisfies a condition. From {x=0 y=3, x=1 y=0, x=1 y=2} and "x =
-//!   1", it returns x=1 y=0.
-//! * `find_gap_states` does that for each *gap* of a method's decision tree: the states for which no run of
-//!   the method is recorded. Python then runs the method on them.
-//! * `find_predecessor` finds a step from a set to a given state. A trace is built backwards with it.
-//!
-//! A *decision tree* holds the recorded runs of one method with given arguments. Each run is a *footprint*:
-//! the values that the method read, and what it then wrote. A `Relation` is such a step, or a mere condition,
-//! as a chain with one link for each slot that it tests or changes. The *row* of a link for a value gives the
-//! new value and the rest of the chain. `IDENTITY` ends the chain. Diagrams and chains visit the slots in the
-//! same order, and a *position* is an index in that order.
+//! From {x=0 y=3, x=1 y=0, x=1 y=2} and the condition "x = 1", `find_witness` returns x=1 y=0. A trace is
+//! built backwards, with `find_predecessor`.
 
 use std::collections::HashSet;
 
@@ -23,9 +11,7 @@ use super::refinement::ABSTRACT_BASE;
 use super::relation::{IDENTITY, Relation};
 use super::space::SymbolicSpace;
 
-/// One state.
 pub struct State {
-    /// The value of each slot.
     pub values: Vec<u32>,
     /// Only in refinement checking: for each slot of the abstract model, its values before and after a step.
     /// The diagram has these as further slots, whose numbers begin at `ABSTRACT_BASE`.
@@ -53,9 +39,7 @@ impl State {
 
 /// A step, and the values of its source state.
 pub struct Predecessor {
-    /// The decision tree of the step, which identifies the method and its arguments.
     pub tree: u32,
-    /// The alternative that the method takes at each nondeterministic choice.
     pub picks: Vec<u32>,
     pub values: Vec<u32>,
 }
@@ -67,8 +51,6 @@ impl SymbolicSpace {
     /// A method tends to read more in a state with high values, so that one run there reveals more of its
     /// gaps.
     pub fn find_witness(&mut self, set: SetId, relation: Relation, prefer_last: bool) -> Option<State> {
-        // `descend` follows a satisfying path to the end of the relation. It reports each value on that path,
-        // and returns the part of the diagram below it.
         let mut path = Vec::new();
         let mut set =
             self.descend(set, relation, prefer_last, &mut |position, value| path.push((position, value)))?;
@@ -86,17 +68,12 @@ impl SymbolicSpace {
         Some(state)
     }
 
-    /// Returns the state in which every slot holds 0.
     fn zero_state(&self) -> State {
         State { values: vec![0; self.mdd.order.count_below(ABSTRACT_BASE)], pair: Vec::new() }
     }
 
-    /// Returns (picks, state) pairs for the gaps of `tree` that states of `set` reach. The picks are the
-    /// alternatives that the method must take at its nondeterministic choices to reach the gap.
-    ///
-    /// The `relation` of a gap is the condition for reaching it. Usually that is also its only *part*. If the
-    /// gap is where the method reads the size of a set variable, there is one part for each size that has no
-    /// run yet. Each part gives a state, so that Python covers several sizes in one round.
+    /// Returns (picks, state) pairs for the gaps of `tree` that states of `set` reach, one for each of a
+    /// gap's `parts`.
     pub fn find_gap_states(&mut self, set: SetId, tree: u32) -> Vec<(Vec<u32>, Vec<u32>)> {
         let mut queries = Vec::new();
         for CompiledGap { picks, relation, parts } in self.trees[tree as usize].gaps.clone() {

@@ -1,8 +1,8 @@
 //! Reconstructs a real trace from a path of canonical states.
 //!
-//! With symmetry reduction, the search permutes the nodes of each successor, and stores the result: the
-//! *canonical* state of its orbit. So a stored path need not be a run of the model. Suppose that two nodes
-//! have a counter each, that a step adds 2 to one of them, and that a state is canonical if it is sorted:
+//! The search stores the canonical state of each successor, so a stored path need not be a behaviour of the
+//! model. Suppose that two nodes have a counter each, that a step adds 2 to one of them, and that a state is
+//! canonical if it is sorted:
 //!
 //! ```text
 //! the search   [0, 1]  -- node 1 adds 2 -->  [2, 1], stored as [1, 2]
@@ -12,21 +12,14 @@
 //!
 //! Every step has such a permuted copy in each state of the orbit. So the last state is kept, and the earlier
 //! ones are permuted, from the end to the start, until every step fits.
-//!
-//! An *orbit* is a set of states that differ only by a permutation of nodes. A state is given as the value of
-//! each *slot*, or variable, and the `layout` packs these into words. A *tree* stands for one method with its
-//! arguments, such as "node 1 adds 2", and caches the results of its runs, which are called *footprints*.
 
 use super::images::{Permutation, Symmetry};
 use super::orbit::SymmetryScratch;
 use crate::model::layout::Layout;
 use crate::model::rules::{Leaf, RuleSet, TreeKind};
 
-/// A step of a real trace.
 pub struct ConcreteStep {
-    /// The decision tree of the step, which identifies the method and its arguments.
     pub tree: u32,
-    /// The alternative that the method took at each nondeterministic choice.
     pub picks: Vec<u32>,
     /// The state after the step.
     pub values: Vec<u32>,
@@ -46,8 +39,7 @@ pub fn build_concrete_trace(
     // q(B). Permuting both ends of the step by p and then q gives a step from q(p(A)) to q(B). So A gets p
     // followed by q.
     //
-    // The last state gets the identity. A `Permutation` has a number for each class of nodes, and the number
-    // 0 leaves that class unchanged.
+    // The last state gets the identity.
     let mut permutation: Permutation = vec![0; symmetry.classes.len()];
     let mut permutations = vec![permutation.clone()];
     for (_, link_permutation) in links.iter().rev() {
@@ -104,8 +96,7 @@ fn find_link(
 
 /// Returns the picks and successors of a tree in a state. All footprints that it needs must be known.
 fn successors(rules: &RuleSet, tree: u32, values: &[u32]) -> Vec<(Vec<u32>, Vec<u32>)> {
-    // An observation is one read by the method. A branch is one sequence of picks, with the leaf that it
-    // reaches. A leaf without an outcome, as when the method raised, has no successor.
+    // A leaf without an outcome, as when the method raised, has no successor.
     let mut observe = |observation| rules.evaluate_observation(values, observation);
     let branches = rules.enabled_branches(tree, &mut observe).unwrap_or_default();
     let after = |(picks, leaf)| {

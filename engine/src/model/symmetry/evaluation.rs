@@ -1,17 +1,8 @@
 //! Evaluation of decision trees on a state that is a plain list of slot values.
 //!
-//! A *slot* is one position of a state, and holds an integer. A *decision tree* caches what one method does
-//! with fixed arguments. Its inner nodes are *observations* (reads of the state) and nondeterministic
-//! choices, and its leaves are results. `RuleSet` holds all trees, and the tables that they refer to.
-//!
 //! The search evaluates trees on bit-packed states, and caches the results. The symmetry checks cannot use
 //! that: they must record every observation, and evaluate trees on permuted states that are never built. So
 //! the functions here take a callback `observe`, which returns the value of each observation.
-//!
-//! `enabled_branches` returns the results of a tree, one for each combination of *picks* (the alternatives
-//! taken at its nondeterministic choices). For a step, each result names an *outcome*, which `outcome_change`
-//! turns into a list of writes: `slot 2 := 1` and an increment of slot 0, which holds 4, give
-//! `[(0, 5), (2, 1)]`.
 
 use crate::model::expand::MissingUpdate;
 use crate::model::rules::{Gap, Leaf, Node, NodeId, Observation, RuleSet, WalkEnd};
@@ -24,11 +15,6 @@ pub type Change = Vec<(u32, u32)>;
 
 impl RuleSet {
     /// Evaluates an observation. Slots beyond the end of `values` hold 0.
-    ///
-    /// A *view* is a function of one slot, such as the length of a list, as a table by the slot's value. A
-    /// *group* is a list of slots that encodes a set: each slot stands for one element, which is a member
-    /// unless the slot holds 0. `Size` counts the members. `Next` gives the position, from 1, of the first
-    /// member after position `after`, or 0 if there is none.
     pub fn evaluate_observation(&self, values: &[u32], observation: Observation) -> u32 {
         let value = |slot: u32| values.get(slot as usize).copied().unwrap_or(0);
         match observation {
@@ -47,8 +33,8 @@ impl RuleSet {
         }
     }
 
-    /// Returns all branches of `tree` that are not disabled by a false guard. Fails with the first gap (a
-    /// branch that Python has not run yet) and the picks that lead to it.
+    /// Returns all branches of `tree` that are not disabled. Fails with the first gap and the picks that lead
+    /// to it.
     pub fn enabled_branches(
         &self,
         tree: u32,
@@ -64,8 +50,7 @@ impl RuleSet {
         Ok(branches)
     }
 
-    /// Adds the branches below the node `from`, to which `picks` lead. `walk` follows the observations until
-    /// it reaches a leaf, a gap or a choice.
+    /// Adds the branches below the node `from`, to which `picks` lead.
     fn collect_branches(
         &self,
         from: NodeId,
@@ -91,12 +76,11 @@ impl RuleSet {
         Ok(())
     }
 
-    /// Returns the values that an outcome writes.
+    /// Returns the values that an outcome writes: `slot 2 := 1` and an increment of slot 0, which holds 4,
+    /// give `[(0, 5), (2, 1)]`.
     ///
-    /// An outcome has constant writes, followed by *blind updates*: functions, such as an increment, that are
-    /// applied to a slot that the method has not read. An update starts from the outcome's own earlier write
-    /// to the slot if there is one, and otherwise observes the slot. Its function is a table that is filled
-    /// on demand, so this fails if the table lacks that value.
+    /// A blind update starts from the outcome's own earlier write to the slot if there is one, and otherwise
+    /// observes the slot. This fails if the update's table lacks that value.
     pub fn outcome_change(
         &self,
         outcome: u32,

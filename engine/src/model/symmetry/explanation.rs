@@ -3,15 +3,12 @@
 //! Suppose that `timeout` has a special case for s1, one of the nodes s1, s2 and s3. The explanation is then:
 //! under the swap of s1 and s2, `timeout(s2)` behaves differently from `timeout(s1)`; but s2 and s3 can still
 //! be swapped.
-//!
-//! The permuted nodes are called *atoms*, and a *class* is a set of interchangeable atoms. A *tree* is the
-//! number of a method with fixed arguments. The *orbit* of a state is the set of all its permutations.
 
 use super::images::{Permutation, Symmetry};
 use super::invariance::{MissingRule, SymmetryCheck};
 use crate::model::rules::RuleSet;
 
-/// Explains why `tree` is not symmetric in the state `values`; `Asymmetry` lists the parts of the result.
+/// Explains why `tree` is not symmetric in the state `values`.
 pub fn explain_asymmetry(
     rules: &RuleSet,
     abstract_symmetry: Option<&Symmetry>,
@@ -24,8 +21,7 @@ pub fn explain_asymmetry(
         .unwrap_or_default();
     let permuted_tree = symmetry.permute_tree(&permutation, tree);
     let (mut moved, mut symmetric) = (Pairs::new(), Pairs::new());
-    // A `Permutation` has one number for each class. That number is an index into `class.all`, which lists
-    // the image of each atom of the class; index 0 is the identity. `first` is the class's first atom.
+    // `first` is the first atom of the current class.
     let mut first = 0;
     for (number, class) in symmetry.classes.iter().enumerate() {
         for atom in 0..class.size {

@@ -1,9 +1,7 @@
 //! The action of the symmetry group on states: what each permutation of nodes does to slots, values and
 //! trees.
 //!
-//! The permuted things, mostly nodes, are called *atoms*, and a *class* is a set of interchangeable atoms. A
-//! *slot* is one variable of the state, and a *cell* is a (slot, value) pair. A permutation can change both
-//! parts of a cell, which gives its *image*. Swapping s1 and s2 maps
+//! A permutation can change both parts of a cell. Swapping s1 and s2 maps
 //!
 //! ```text
 //! (s1.term, 3)          to  (s2.term, 3)
@@ -11,24 +9,13 @@
 //! (s3.term, 3)          to  itself
 //! ```
 //!
-//! A *tree* stands for one method with fixed arguments. Trees have images too, as `timeout(s1)` has
-//! `timeout(s2)`. So do `groups`, the lists of slots that encode sets, which are unrelated to the symmetry
-//! group. An *item* is a cell, a tree or such a list. The permutations of a class are numbered, and 0 is the
-//! identity.
+//! Trees have images too, as `timeout(s1)` has `timeout(s2)`. So do `groups`, the lists of slots that encode
+//! sets, which are unrelated to the symmetry group. An item is a cell, a tree or such a list.
 //!
-//! Python passes `Symmetry::extend` only the images under *adjacent transpositions*, the swaps of atoms i and
-//! i + 1. Every permutation is a sequence of those, so its images are derived. `extend` checks that the
-//! result is a group action, and that the default value 0 maps to 0. A state can then be permuted by mapping
-//! each of its nonzero cells.
-//!
-//! Two other modules use more of `Symmetry`:
-//!
-//! * `orbit` maps all permutations of a state to one *canonical* state, by sorting its atoms. The sort key of
-//!   an atom is the sum of its `weights` over the state's cells. The weight of (s1.term, 3) for s1 equals
-//!   that of (s2.term, 3) for s2, so permuting a state only permutes the keys.
-//! * A *symmetry check* tests that a method treats all atoms alike, and caches the result. It may rely on a
-//!   slot that `is_fixed`, and then calls `assume_fixed`. If a permutation moves a value that this slot gets
-//!   later, the cached result may be wrong, so `extend` fails.
+//! Python passes `Symmetry::extend` only the images under adjacent transpositions, the swaps of atoms i and i
+//! + 1. Every permutation is a sequence of those, so its images are derived. `extend` checks that the result
+//! is a group action, and that the default value 0 maps to 0. A state can then be permuted by mapping each of
+//! its nonzero cells.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +29,8 @@ const MAX_WEIGHT_SHIFT: u32 = 36;
 /// ignored.
 pub const LANES: usize = 4;
 
-/// An element of the symmetry group: one permutation number for each class of atoms.
+/// An element of the symmetry group: for each class of atoms, the number of one of its permutations. 0 is the
+/// identity.
 pub type Permutation = Vec<u32>;
 
 /// The images of new cells, trees and groups under one adjacent transposition.
@@ -66,7 +54,6 @@ pub struct Symmetry {
     /// The (slot, value) pair of each cell id.
     pub cells: Vec<(u32, u32)>,
     pub cell_ids: CellIds,
-    /// The images of the cells.
     pub images: Images,
     trees: Images,
     groups: Images,
@@ -221,7 +208,8 @@ impl Symmetry {
         !self.is_moved[slot as usize]
     }
 
-    /// Makes `extend` fail if a permutation moves a later cell of these slots.
+    /// Makes `extend` fail if a permutation moves a later cell of these slots, since the cached result of a
+    /// symmetry check may then be wrong.
     pub fn assume_fixed(&mut self, slots: &[u32]) {
         slots.iter().for_each(|&slot| self.is_assumed_fixed[slot as usize] = true);
     }
@@ -273,7 +261,6 @@ impl Symmetry {
         apply_permutation(&self.groups, permutation, group)
     }
 
-    /// Returns the image of a (slot, value) pair.
     pub fn permute_value(&self, permutation: &[u32], slot: u32, value: u32) -> (u32, u32) {
         self.cells[self.permute_cell(permutation, self.cell_ids.get(slot, value)) as usize]
     }
@@ -293,7 +280,6 @@ impl Symmetry {
             .collect()
     }
 
-    /// Returns the image of a state.
     pub fn permute_state(&self, permutation: &[u32], values: &[u32]) -> Vec<u32> {
         let mut after = vec![0; self.cell_ids.spans.len().max(values.len())];
         for (slot, &value) in values.iter().enumerate().filter(|&(_, &value)| value != 0) {

@@ -11,14 +11,10 @@
 //! A check makes this comparison for one method with fixed arguments, one stored state and every permutation.
 //! It evaluates the method's recorded runs, and needs Python only if none fits one of the states.
 //!
-//! The permuted state is not built. Each read (*observation*) of it is translated to one of the original:
-//! `s2.term` there is `s1.term` here. So the result of the check depends only on the values that it read in
-//! the original state. `RuleSet::learn_symmetry_check` caches it in a decision tree of its own, which the
-//! search evaluates like an invariant.
-//!
-//! A *tree* holds the recorded runs of a method with fixed arguments. In one state, it has a *branch* for
-//! each combination of its choices. A branch ends in a *leaf*: an exception, the value of a property, or an
-//! *outcome*, which lists the writes as pairs of a *slot* (variable) and a value.
+//! The permuted state is not built. Each observation of it is translated to one of the original: `s2.term`
+//! there is `s1.term` here. So the result of the check depends only on the values that it read in the
+//! original state. `RuleSet::learn_symmetry_check` caches it in a decision tree of its own, which the search
+//! evaluates like an invariant.
 
 use super::evaluation::{Change, TreeBranch};
 use super::images::{Permutation, Symmetry};
@@ -29,7 +25,7 @@ use crate::model::rules::{Contradiction, Leaf, Observation, PathEntry, RuleSet, 
 pub enum MissingRule {
     /// A run of a method on a state that its tree does not cover.
     Footprint(Miss),
-    /// An entry of the table of a *blind update*, such as `x += 1`, which changes a slot without reading it.
+    /// An entry of the table of a blind update.
     Update(MissingUpdate),
 }
 
@@ -59,7 +55,6 @@ impl RuleSet {
             .map(|(observation, value)| (i64::from(self.intern_observation(observation)), value))
             .collect();
         self.symmetry.iter_mut().for_each(|symmetry| {
-            // The cached result relies on these slots, so adding a value that is not fixed becomes an error.
             symmetry.assume_fixed(&assumed_fixed);
             symmetry.comparisons += u64::from(symmetry.order);
         });
@@ -75,7 +70,6 @@ pub struct SymmetryCheck<'a> {
     symmetry: &'a Symmetry,
     /// The action of the same permutations on the abstract model, if the model refines one.
     abstract_symmetry: Option<&'a Symmetry>,
-    /// The state, as the value of each slot.
     values: &'a [u32],
     /// The observations of the state so far, with their values.
     observed: Vec<(Observation, u32)>,
@@ -219,19 +213,16 @@ impl<'a> SymmetryCheck<'a> {
                 symmetry.permute_value(permutation, source, value).1
             }
             Observation::View(view) => {
-                // A view is a function of one slot, such as the length of a list, as a table by its value.
                 let view = &self.rules.views[view as usize];
                 view.results
                     [self.observe_permuted(permutation, inverse, Observation::Slot(view.slot)) as usize]
             }
             Observation::Size(group) => {
-                // A group is the list of slots that encodes a set, with one slot for each possible member.
                 self.observe(Observation::Size(symmetry.permute_group(inverse, group)))
             }
             Observation::Next { group, after } => {
-                // The result is the position, counted from 1, of the set's first member after the position
-                // `after`; 0 if there is none. A permutation changes the order of the members. So this lists
-                // all members of the original set, and takes the least position (`rank`) of their images.
+                // A permutation changes the order of the members. So this lists all members of the original
+                // set, and takes the least position (`rank`) of their images.
                 //
                 // For example, a group has the slots [s1, s2, s3], and the original set is {s1, s2}. If s1
                 // and s3 are swapped, the images have the ranks 3 and 2. With `after` 0, the result is 2.
@@ -258,8 +249,7 @@ impl<'a> SymmetryCheck<'a> {
     /// Returns the writes, optionally permuted, and the ids of the blind updates of all branches, sorted.
     ///
     /// A blind update cannot be permuted, so two runs are compared by the ids of theirs. That is valid only
-    /// for a slot that is *fixed*: no permutation changes the slot or any of its known values. For a blind
-    /// update of another slot, this returns `None`.
+    /// for a slot that `is_fixed`. For a blind update of another slot, this returns `None`.
     fn recorded_effects(
         &mut self,
         branches: &[TreeBranch],

@@ -1,9 +1,10 @@
 //! Symmetry reduction: of all states that differ only by a permutation of interchangeable nodes, the search
 //! stores one.
 //!
-//! With three servers, "s1 leads", "s2 leads" and "s3 leads" form one *orbit*, and one of them is its
-//! *canonical* state. The things that are permuted are called *atoms*; most are nodes. A *class* is a set of
-//! atoms that are interchangeable with each other.
+//! With three servers, "s1 leads", "s2 leads" and "s3 leads" form one orbit, and one of them is its canonical
+//! state. The things that are permuted are called *atoms*; most are nodes. A *class* is a set of atoms that
+//! are interchangeable with each other. A *cell* is a (slot, value) pair, which a permutation maps to another
+//! cell.
 //!
 //! Python guesses the classes. For each swap of two neighbouring atoms (an adjacent transposition), it
 //! supplies the effect on the model's slots, values and decision trees. The engine verifies the guess;

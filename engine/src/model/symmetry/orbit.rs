@@ -1,13 +1,4 @@
-//! Canonicalisation: maps each state to the representative of its *orbit*, the set of all its permutations.
-//!
-//! The things that are permuted, mostly nodes, are called *atoms*. A *class* is a set of interchangeable
-//! atoms, and atoms are numbered class by class. A `Permutation` has a number for each class, which selects
-//! one order of its atoms; 0 is the identity.
-//!
-//! A *slot* is one variable of the state, such as `s1.term`. The `Layout` packs the slots into bit fields of
-//! 64-bit `words`. A *cell* is a (slot, value) pair, identified by an id, and a permutation maps it to
-//! another cell, its *image*. The default value 0 always maps to 0, so a state is permuted by mapping its
-//! nonzero cells.
+//! Canonicalisation: maps each state to the representative of its orbit.
 //!
 //! Each cell has a random weight for each atom, which is 0 for the default value. The weights are symmetric:
 //! (s1.term, 2) has the same weight for s1 as (s2.term, 2) has for s2. An atom's *signature* is the sum of
@@ -24,8 +15,8 @@
 //! does not matter. Otherwise all orders that sort the signatures are tried, and the least resulting state is
 //! chosen. So correctness does not depend on the weights: a collision only means more orders to try.
 //!
-//! The size of the orbit is the number of all permutations (`order`), divided by the number of those that
-//! leave the state unchanged (its *stabiliser*). The entry point is `Symmetry::canonicalize`.
+//! The size of the orbit is the number of all permutations (`order`), divided by the size of the state's
+//! stabiliser.
 
 use super::images::{LANES, Permutation, Symmetry};
 use crate::model::layout::Layout;
@@ -158,7 +149,6 @@ impl Symmetry {
         }
     }
 
-    /// Fills `scratch.cells`.
     fn list_cells(&self, layout: &Layout, words: &[u64], scratch: &mut SymmetryScratch) {
         scratch.cells.clear();
         for (index, &word) in words.iter().enumerate() {

@@ -1,8 +1,7 @@
-//! The permutations of one class of interchangeable atoms (mostly nodes), numbered.
+//! The permutations of one class of atoms, numbered.
 //!
 //! A permutation is written as the list of the images of atoms 0, 1, and so on. The list is built
-//! breadth-first from the identity, by *adjacent transpositions*: the one at position p swaps the images p
-//! and p + 1. For three atoms:
+//! breadth-first from the identity, by adjacent transpositions. For three atoms:
 //!
 //! ```text
 //! number   images      derived from
@@ -14,8 +13,8 @@
 //! 5        [2, 1, 0]   number 3, at position 0
 //! ```
 //!
-//! The transposition swaps the *values* p and p + 1, wherever they are in the list. So number 3 comes from
-//! `[1, 0, 2]` by exchanging the 1 and the 2.
+//! The transposition at position p swaps the values p and p + 1, wherever they are in the list. So number 3
+//! comes from `[1, 0, 2]` by exchanging the 1 and the 2.
 
 use serde::{Deserialize, Serialize};
 

@@ -3,11 +3,6 @@
 //! 1. `add_paths` numbers the paths depth-first, and notes a `Split` for each node. If paths 3 to 7 pass a
 //!    node on x, and only 3 and 4 take its branch for x = 0, then x = 0 rules out paths 5 to 7.
 //! 2. `build_section` starts with full bitmaps, and removes what each split rules out.
-//!
-//! * A *gap* is a branch for which Python has not run the method yet.
-//! * A path is *exceptional* if the search must act on it, as on a gap or a violation.
-//! * A *group* is a set, stored as one slot for each possible member. The slot is 0 if that member is absent.
-//! * A *symmetry check* is an extra tree, which tests that another tree is invariant under permutations.
 
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -25,7 +20,7 @@ const MAX_FOOTPRINTS: u32 = 128;
 /// Longer paths are exceptional, which limits the recursion.
 const MAX_DEPTH: usize = 256;
 
-/// The *work* of building an index is counted in bitmaps. A node of a tree counts as this many.
+/// The work of building an index is counted in bitmaps. A node of a tree counts as this many.
 const WORK_PER_NODE: usize = 16;
 /// This many pairs of steps, for the sleep sets, count as one.
 const STEP_PAIRS_PER_WORK: usize = 16;

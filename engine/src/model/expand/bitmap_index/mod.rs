@@ -1,8 +1,7 @@
 //! A bitmap index of the paths through the decision trees. It evaluates all trees on a state at once.
 //!
-//! Each method has a decision tree over the *slots* (variables) of a state. Suppose that step A is enabled if
-//! x = 0, and step B if x = 0 and y = 1. Each of these two paths gets a bit, and each value of a slot gets a
-//! bitmap of the paths that it allows:
+//! Suppose that step A is enabled if x = 0, and step B if x = 0 and y = 1. Each of these two paths gets a
+//! bit, and each value of a slot gets a bitmap of the paths that it allows:
 //!
 //! ```text
 //!          A B
@@ -16,13 +15,13 @@
 //! Unlike a walk down a tree, that needs no branches, which the CPU would mispredict.
 //!
 //! A path gets a bit only if it ends in an enabled step, or is *exceptional*, which means that the search
-//! must act on it. It then ends in a gap (Python has not run the method there), a violation, an exception, a
-//! goal that no state has reached before, or an exceeded bound. A state that takes an exceptional path is
-//! left to the `Expander`, which walks the trees. So the results of a search do not depend on the index.
+//! must act on it. It then ends in a gap, a violation, an exception, a goal that no state has reached before,
+//! or an exceeded bound. A state that takes an exceptional path is left to the `Expander`, which walks the
+//! trees. So the results of a search do not depend on the index.
 //!
-//! `IndexCache::prepare` has the `builder` make the index, which has a `table` of bitmaps for the properties
-//! and one for the steps. For each state, the search then calls `Expander::has_exceptional_property` and
-//! `EnabledSteps::find`.
+//! * `table`: the bitmaps. An index has one table for the properties, and one for the steps.
+//! * `builder`: makes the tables from the trees.
+//! * `enabled_steps`: finds and counts the steps of a state.
 
 mod builder;
 mod enabled_steps;
@@ -63,8 +62,7 @@ impl IndexCache {
             (self.index, self.reached_goals) = (None, reached_goals.clone());
         }
         let budget = states * if rules.symmetry.is_some() { WORK_PER_ORBIT } else { WORK_PER_STATE };
-        // A direct tree is one whose method Python runs again for each state. It has a gap in most states, so
-        // the index would leave most states to the `Expander`.
+        // A direct tree has a gap in most states, so the index would leave most states to the `Expander`.
         if self.index.is_some() || budget <= self.work_needed || !rules.direct.trees.is_empty() {
             return;
         }
@@ -83,9 +81,7 @@ pub struct BitmapIndex {
     steps: Table,
     /// Whether a state can take several paths of one tree, because a step has a nondeterministic choice.
     has_choices: bool,
-    /// For each `StepId` (the number of a step's path), the paths that are *asleep* after that step. They
-    /// commute with it, and the search has already taken the two in the other order, so their successors are
-    /// stored. Computed at the first use.
+    /// For each `StepId`, the paths that are asleep after that step. Computed at the first use.
     sleep_sets: Vec<OnceLock<BitSet>>,
 }
 
@@ -94,7 +90,6 @@ impl Expander {
     #[inline]
     pub fn has_exceptional_property(&mut self, snapshot: &Snapshot, index: &BitmapIndex) -> bool {
         let Table { sections, walked, .. } = &index.properties;
-        // `unexceptional` caches the states in which no property was exceptional, by their `property_bits`.
         let is_cached = sections.len() > 1 || !walked.is_empty(); // one section is as fast as the cache
         if is_cached && self.unexceptional.get(&self.words).is_some() {
             return false;

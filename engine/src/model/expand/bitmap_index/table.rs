@@ -1,11 +1,8 @@
 //! The bitmaps of the index, and the lookup of the paths that a state takes.
 //!
 //! A `Table` of 600 paths has two `Section`s, for paths 0 to 511 and 512 to 599. A section has a `Column` for
-//! each slot (variable) that its paths read, with a `Bitmap` for each value of that slot. The state's value
-//! selects one bitmap from each column, and their intersection has the paths that it takes.
-//!
-//! A state is packed into 64-bit `words`, in which the `Layout` gives each slot a `Field` of bits. A path is
-//! *exceptional* if the search must act on it, as on a violation.
+//! each slot that its paths read, with a `Bitmap` for each value of that slot. The state's value selects one
+//! bitmap from each column, and their intersection has the paths that it takes.
 
 use std::ops::Range;
 

@@ -1,15 +1,7 @@
-//! What a block does with its later states, while an earlier one waits for Python.
+//! What a block does with its later states, while an earlier one waits for Python: it finishes them ahead, or
+//! collects their queries too.
 //!
-//! The model's methods are evaluated by the runs that Python has recorded. If those do not cover a state, the
-//! block needs a *query* to Python. A round trip for each query would be slow, so if state 101 has one:
-//!
-//! ```text
-//! state 102 needs no query, and has nothing to report    it is expanded at once, and so *finished ahead*
-//! state 103 needs a query                                its query is collected too
-//! ```
-//!
-//! The `Expander` holds the state in question, and has evaluated its properties. A *refinement* maps each
-//! state to one of an abstract model, which must allow each step.
+//! The `Expander` holds the state in question, and has evaluated its properties.
 
 use super::{Block, BlockMode};
 use crate::model::expand::Expander;
@@ -19,9 +11,9 @@ use crate::model::search::violations;
 
 impl Block {
     /// Expands a state while an earlier state waits for Python, which saves evaluating the later state twice.
-    /// This applies only to a state that needs no query and has *nothing to report*: no violation, goal or
-    /// category, and at least one step. The initial states and the checks of steps may give findings that
-    /// are not visible here, so they are excluded.
+    /// This applies only to a state that needs no query and has nothing to report: no violation, goal or
+    /// category, and at least one step. The initial states and the checks of steps may give findings that are
+    /// not visible here, so they are excluded.
     ///
     /// Returns whether the state is dealt with for this round. If not, the caller must still collect its
     /// queries.

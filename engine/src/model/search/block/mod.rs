@@ -1,12 +1,11 @@
 //! A block: the task in which one thread checks and expands up to 512 stored states.
 //!
 //! For each state, in order, a block evaluates the properties, lists the enabled steps and looks up their
-//! successors. Its results are counts, the successors that are not stored yet, and the first *finding* (a
-//! violation or an exception), at which it stops.
+//! successors. Its results are counts, the successors that are not stored yet, and the first finding, at
+//! which it stops.
 //!
-//! Methods are evaluated by decision trees, which hold the runs that Python has made so far. If a tree does
-//! not cover a state, the block needs a *query* to Python, and is then *blocked*. A round trip for each query
-//! would be slow, so the block goes on through the later states:
+//! If a state needs a query, the block is *blocked*. A round trip to Python for each query would be slow, so
+//! the block goes on through the later states:
 //!
 //! ```text
 //! state   what it needs     first call of `advance`       second call, after Python's replies
@@ -20,12 +19,11 @@
 //! it has nothing to report, and the successors are sorted by parent at the end. If an earlier state then
 //! turns out to have a finding, the block starts over.
 //!
-//! The entry point is `Task::advance`, and the loop is `process_states`. Each call of `advance` is a *round*.
-//! After it, the search takes the block's queries, has Python answer them, and calls `advance` again for as
-//! long as the block `is_pending`. Then the search stores the successors.
+//! The loop is `process_states`. Its parts are in:
 //!
-//! The `Expander` is the thread's evaluator, and holds the *current* state. A state is checked but not
-//! expanded if it exceeds a `@bound` of the model, or is *merged* with an earlier one of the same `@view`.
+//! * `properties`: checks one state.
+//! * `steps`: counts, checks and takes its steps.
+//! * `ahead`: handles the later states of a blocked block.
 
 mod ahead;
 mod properties;
@@ -42,9 +40,7 @@ use crate::model::expand::{BitmapIndex, EnabledSteps, Expander, Step, StepCounts
 use crate::model::rules::StepId;
 use crate::util::bit_set::FixedBitSet;
 
-/// The number of states in one task.
 pub const BLOCK_STATES: u32 = 512;
-/// The number of states in a *window*: those that are expanded before their successors are stored.
 pub const WINDOW_STATES: u32 = 64 * BLOCK_STATES;
 
 /// The work that is done on each state of a block.
@@ -73,8 +69,7 @@ impl BlockMode {
 pub struct Block {
     /// The numbers of its states.
     pub range: Range<u32>,
-    /// The step that first reached each state of the range; empty if they are unknown. It shows which
-    /// successors are stored already; see `steps`.
+    /// The step that first reached each state of the range, for its sleep set; empty if they are unknown.
     pub last_steps: Vec<StepId>,
     /// The first unfinished state.
     next: u32,
@@ -85,10 +80,9 @@ pub struct Block {
     /// model.
     is_initial: bool,
     pub successors: Successors,
-    /// The counts. With symmetry reduction, a stored state counts as `orbit_size` states.
     pub tally: Tally,
     pub finding: Option<Finding>,
-    /// The *goals* (`@sometimes` properties) that were reached, as (tree, first state) pairs.
+    /// The goals that were reached, as (tree, first state) pairs.
     pub goals: Vec<(u32, u32)>,
     queries: Queries,
     /// On a worker of a cluster: the states that it leaves to the coordinating process, because they have a
@@ -122,7 +116,6 @@ impl Block {
         }
     }
 
-    /// Splits a window into blocks.
     pub fn split_window(window: Range<u32>, mode: BlockMode, is_initial: bool) -> Vec<Block> {
         let starts = window.clone().step_by(BLOCK_STATES as usize);
         starts
@@ -212,7 +205,6 @@ impl Block {
                 }
             }
             // The general path: first the properties, and then the steps.
-            // Only the trees whose result may differ from that in the last evaluated state are run again.
             expander.mark_stale_trees(context.snapshot);
             let mut is_done = self.evaluate_properties(context, expander);
             if is_done && !is_blocked {
@@ -265,9 +257,7 @@ impl Block {
         !self.is_initial && self.mode != BlockMode::Inspect
     }
 
-    /// Processes the current state with the *bitmap index*, a form of the trees that evaluates all of them at
-    /// once. It handles only the ordinary case, in which no property is *exceptional*: violated, a goal that
-    /// holds, an exceeded bound, or the like.
+    /// Processes the current state with the bitmap index, which handles only states with nothing to report.
     ///
     /// Returns false if the state needs a query or has something to report, so that the general path must
     /// process it. Its first successors may then stay in the batch, as in `expand`.

@@ -1,11 +1,7 @@
-//! Checks the properties of one state of a block.
-//!
-//! The `Expander` holds the *current* state. It evaluates each property by its *tree*, a decision tree of the
-//! runs that Python has made, or adds a *query* for Python if the tree does not cover the state. It then has
-//! the sets of the trees with each kind of result:
+//! Checks the properties of one state of a block. The `Expander` has a set of trees for each kind of result:
 //!
 //! ```text
-//! violated    false invariants, and exceptions    the first becomes the block's *finding*, and ends it
+//! violated    false invariants, and exceptions    the first becomes the block's finding, and ends it
 //! goals       true `@sometimes` properties        the first state is recorded for each
 //! counters    categories for statistics           the state is counted in the block's `tally`
 //! ```

@@ -1,16 +1,7 @@
 //! Takes the steps from one state of a block: counts them, checks them, and collects their successors.
 //!
-//! The `Expander` holds the *current* state, and evaluates the steps by the runs that Python has recorded. If
-//! those do not suffice, a function here adds *queries* for Python, and returns false. The successors go to a
-//! `LookupBatch`, which looks them up in the store together. With symmetry reduction, a stored state stands
-//! for several, and their number is its *weight* in all counts.
-//!
-//! A step is *asleep* if its successor is known to be stored. Suppose that `b` reached the state, and that an
-//! earlier step `a` commutes with `b`. Then the search has already taken the path "`a`, then `b`". So `a` is
-//! counted and checked here, but its successor is not computed.
-//!
-//! The search `checks_steps` if the model has properties of steps, or a *refinement*: a mapping of its states
-//! to those of an abstract model, which must allow each step.
+//! A step in the sleep set is counted and checked, but its successor is not computed. With symmetry
+//! reduction, the size of the state's orbit is its `weight` in all counts.
 
 use super::{Block, BlockMode};
 use crate::model::expand::Expander;
@@ -71,7 +62,6 @@ impl Block {
     ) -> bool {
         let (snapshot, weight) = (context.snapshot, context.snapshot.orbit_size(state));
         let sleep_set = snapshot.rules.independence.sleep_set(self.last_step(state));
-        // This counts all enabled steps, and puts those that are not asleep in `self.steps`.
         expander.select_steps(&sleep_set, weight, &mut self.step_counts, &mut self.steps);
         let mut is_complete = true;
         if context.checks_steps() {
@@ -110,7 +100,6 @@ impl Block {
     ) -> bool {
         self.all_steps.clear();
         expander.for_each_step(|step| self.all_steps.push(step));
-        // The expander caches the steps that have passed these checks; `record_valid` below adds to them.
         if expander.are_known_valid(context.snapshot, self.all_steps.iter().copied())
             && batch.take_steps(context.snapshot, expander, state, &self.steps).is_ok()
         {
@@ -119,7 +108,6 @@ impl Block {
         let from = context.refinement.map(|refinement| refinement.abstract_state(context.snapshot, expander));
         let mut is_complete = true;
         for &step in &self.all_steps {
-            // A step's `outcome` is the list of its writes, and `target` is the successor.
             let target = match expander.apply_outcome(context.snapshot, step.outcome) {
                 Ok(target) => target,
                 Err(missing) => {

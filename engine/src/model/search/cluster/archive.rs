@@ -1,17 +1,15 @@
 //! All states of a distributed search, by number, on the coordinator's disk.
 //!
-//! Workers send their new states in *segments*: runs of consecutive states, each with its parent. The
-//! coordinator appends the encoded bytes to a file, and later forwards them to the workers that expand those
-//! states. It does not decode them for that, so it does no work per state:
+//! Workers send their new states in segments: consecutive states, each with its parent. The coordinator
+//! appends the encoded bytes to a file, and later forwards them to the workers that expand those states. It
+//! does not decode them for that, so it does no work per state:
 //!
 //! ```text
 //! the segments hold     states 0..10, 10..40 and 40..100
 //! read_range(30..60)    the second segment with the indices 20..30, and the third with 0..20
 //! ```
 //!
-//! A segment is decoded only to read single states, as for a trace. With symmetry reduction, each stored
-//! state *represents* all states that are symmetric to it, its *orbit*. So a segment has two counts: its
-//! stored states, and the states that these represent.
+//! A segment is decoded only to read single states, as for a trace.
 
 use std::cell::{Ref, RefCell};
 use std::fs::File;
@@ -29,20 +27,17 @@ use crate::util::records::Record;
 /// The most states in one segment. Reading any state decodes its whole segment.
 pub const SEGMENT_STATES: usize = 1 << 16;
 
-/// Consecutive states.
 #[derive(Serialize, Deserialize)]
 struct Segment {
-    /// The states, in a form that does not depend on the store of any one worker.
     states: PackedStates,
     /// The number of each state's parent, minus that of the previous state's parent: the parents 7, 7, 9 are
     /// stored as 7, 0, 2. States are numbered in the order of their parents, so no difference is negative.
     /// Empty for the initial states.
     parents: Vec<u64>,
-    /// The number of states that each one represents.
     orbit_sizes: Vec<u32>,
 }
 
-/// A serialised segment, with its number of stored and of represented states.
+/// A serialised segment, with its number of stored states, and that of the states in their orbits.
 #[derive(Default, Serialize, Deserialize)]
 pub struct EncodedSegment {
     states: u64,
@@ -68,7 +63,6 @@ impl EncodedSegment {
         }
     }
 
-    /// Writes the segment to a record of a checkpoint, or fills it in from one that is being read.
     pub fn serialize(&mut self, record: &mut Record) {
         record.serialize_number(&mut self.states);
         record.serialize_number(&mut self.represented);
@@ -85,8 +79,7 @@ pub struct SegmentRange {
 }
 
 impl SegmentRange {
-    /// Rebuilds the states in the local store of `space`. Returns their *roots*, the keys by which that store
-    /// identifies them, and their orbit sizes.
+    /// Rebuilds the states in the local store of `space`. Returns their roots and their orbit sizes.
     pub fn unpack(&self, space: &mut StateSpace) -> Result<(Vec<u64>, Vec<u32>), SearchError> {
         let (mut roots, mut orbit_sizes) = (Vec::new(), Vec::new());
         for (segment, part) in &self.parts {
@@ -115,7 +108,6 @@ pub struct StateArchive {
 }
 
 impl StateArchive {
-    /// Creates an empty archive in a temporary file.
     pub fn new(folder: &Path) -> io::Result<StateArchive> {
         Ok(StateArchive {
             file: create_temp_file(folder)?,
@@ -128,7 +120,6 @@ impl StateArchive {
         self.offsets[self.offsets.len() - 1].states
     }
 
-    /// Appends the next states.
     pub fn add(&mut self, encoded: &EncodedSegment) -> io::Result<()> {
         let SegmentOffset { states, represented, bytes } = self.offsets[self.offsets.len() - 1];
         self.file.seek(SeekFrom::Start(bytes))?;
@@ -161,13 +152,11 @@ impl StateArchive {
             + if index == 0 { 0 } else { total_size(&self.decode_segment(segment).orbit_sizes[..index]) }
     }
 
-    /// Returns a state, as the number of the value in each *slot*: a variable, or a part of one.
     pub fn values(&self, state: u64) -> Vec<u32> {
         let (segment, index) = self.locate(state);
         self.decode_segment(segment).states.values(index)
     }
 
-    /// Returns the state from which `state` was discovered; `None` for an initial state.
     pub fn parent(&self, state: u64) -> Option<u64> {
         let (segment, index) = self.locate(state);
         // The differences add up to the parent. `get` fails for the initial states, which have none.

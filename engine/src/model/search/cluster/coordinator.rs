@@ -1,25 +1,13 @@
 //! The coordinator of a distributed breadth-first search. It runs Python and directs the workers.
 //!
-//! Workers cannot run Python. They have only the cached runs of the model's methods (the *rules*), and each
-//! keeps the visited states whose hashes it *owns*. All states are also in the coordinator's `StateArchive`
-//! on disk, numbered in order of discovery. The coordinator's `Session` has the rules, and a store in memory
-//! that holds only the states that it is examining. `Levels` has the progress: the states before `checked`
-//! have had their properties checked, and those before `expanded` have their successors stored.
+//! All states are in its `StateArchive` on disk. The store of its `Session` holds only the states that it is
+//! examining.
 //!
-//! `run_round` handles the next part of a level:
-//!
-//! 1. `delegate` splits the states among the workers. They *defer* each state that needs Python, reaches a
-//!    goal (a condition that should be reachable) or has a *finding* (a violation or an exception).
-//! 2. `process_deferred` examines those states here, which extends the rules. The workers then continue,
-//!    until none is deferred.
-//! 3. `exchange` has the workers find out which successors are new, and archives those.
-//!
-//! The result, including its counts, must equal that of a search on one machine. That search divides a level
-//! into *windows* of consecutive states, and each window into *blocks*, which are the tasks of its threads.
-//! It stops in the window of its first finding. So a round consists of whole windows, and deferred states are
-//! processed in the blocks that they would have there. Suppose that a round has the windows A, B and C, and
-//! that step 2 meets a finding in B. The workers have already gone beyond it, so their results are dropped,
-//! and they repeat the round with A alone. The coordinator then runs B by itself, up to the finding.
+//! The result, including its counts, must equal that of a search on one machine, which stops in the window of
+//! its first finding. So a round consists of whole windows, and deferred states are processed in the blocks
+//! that they would have there. Suppose that a round has the windows A, B and C, and that `process_deferred`
+//! meets a finding in B. The workers have already gone beyond it, so their results are dropped, and they
+//! repeat the round with A alone. The coordinator then runs B by itself, up to the finding.
 //!
 //! If a worker is lost, all are replaced, `redistribute` restores their visited sets, and the round is
 //! repeated.
@@ -67,8 +55,6 @@ impl Coordinator {
 
     /// Has the workers process some windows. Counts and states are committed only at the end, so a round can
     /// be retried.
-    ///
-    /// Successors are generated only in the mode `Expand`. The other modes just check the states.
     fn run_round(
         &mut self,
         session: &mut Session,
@@ -140,7 +126,6 @@ impl Coordinator {
         self.bytes = outputs.iter().map(|output| output.bytes).sum();
         for mut segment in outputs.into_iter().flat_map(|output| output.segments) {
             self.archive.add(&segment)?;
-            // A segment is a batch of new states. The journal is the file from which a search is resumed.
             session.write_journal(|journal, _| {
                 journal.write(&RecordKind::States.build_record(|record| segment.serialize(record)))
             });
@@ -198,8 +183,6 @@ fn process_deferred(
 }
 
 impl StateBackend for Coordinator {
-    /// Archives the initial states. They have no parents. Each has an *orbit size*: the number of states that
-    /// it represents under symmetry reduction.
     fn begin(&mut self, session: &mut Session) -> Result<(), SearchError> {
         let space = &session.space;
         let orbit_sizes =
@@ -207,7 +190,6 @@ impl StateBackend for Coordinator {
         Ok(self.archive.add(&EncodedSegment::new(space.pack_all(), [], orbit_sizes))?)
     }
 
-    /// Restores one segment from the journal, when a search is resumed.
     fn replay_record(
         &mut self,
         _: &mut Session,
@@ -259,7 +241,7 @@ impl StateBackend for Coordinator {
         self.bytes
     }
 
-    /// Returns the value of each variable in a state. Variables that were added after it was archived are 0.
+    /// Slots that were added after the state was archived are 0.
     fn values(&self, space: &StateSpace, state: u64) -> Vec<u32> {
         let mut values = self.archive.values(state);
         values.resize(space.layout.fields.len(), 0);

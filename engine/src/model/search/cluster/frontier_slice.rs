@@ -1,7 +1,5 @@
-//! A slice of a level of the breadth-first search, which a cluster worker expands without access to Python.
-//!
-//! The worker has a copy of the *rules*, the cached runs of the model's methods. It *defers* a state that
-//! they do not cover, or that reaches a goal or has a violation. For a slice of the states 100 to 103:
+//! A slice of a level of the breadth-first search, which a worker expands without access to Python. For a
+//! slice of the states 100 to 103:
 //!
 //! ```text
 //! advance()   finishes 100, 101 and 103, and returns 102 as deferred
@@ -9,12 +7,7 @@
 //! advance()   finishes 102, and returns no deferred state
 //! ```
 //!
-//! The *coordinator* is the process that has Python and directs the search. A *goal* is a condition that some
-//! state should satisfy. Each state has an *owner*, the worker whose visited set records it. So the
-//! successors wait in `successors` until their owners have replied which of them are new.
-//!
-//! A worker keeps its visited set in `session.space`. A state's *root* is its 64-bit key there, which refers
-//! to the worker's own tables of state parts. So states are *packed* for a transfer, and unpacked on arrival.
+//! The successors wait in `successors` until their owners have replied which of them are new.
 
 use super::archive::SegmentRange;
 use super::messages::SliceResult;
@@ -27,9 +20,7 @@ use crate::model::store::Roots;
 /// A state with an index into the slice: its own index, or its parent's if it is a successor.
 #[derive(Clone, Copy)]
 pub struct IndexedState {
-    /// Its key in the worker's store.
     pub root: u64,
-    /// The number of states that it represents under symmetry reduction.
     pub orbit_size: u32,
     pub index: u32,
 }
@@ -37,9 +28,7 @@ pub struct IndexedState {
 pub struct FrontierSlice {
     /// The packed states. They have consecutive numbers in the whole search, from `states.first` on.
     pub states: SegmentRange,
-    /// Whether the states are only checked, or their successors are generated too.
     mode: BlockMode,
-    /// Whether the states are initial ones, for which a refinement has an additional check.
     is_initial: bool,
     /// The unfinished states; `None` until the slice is unpacked.
     unfinished: Option<Vec<IndexedState>>,
@@ -111,12 +100,9 @@ impl FrontierSlice {
         session.space.append(&roots, &orbit_sizes);
         let (mut new_states, mut deferred) = (NewStates::default(), Vec::new());
         let end = pending.len() as u32;
-        // A *window* is the states that are expanded before their successors are collected. It is split into
-        // *blocks*, which threads expand in parallel.
         for start in (0..end).step_by(WINDOW_STATES as usize) {
             let mut blocks =
                 Block::split_window(start..end.min(start + WINDOW_STATES), self.mode, self.is_initial);
-            // With `Some`, a block lists the states that it cannot finish, instead of waiting for Python.
             blocks.iter_mut().for_each(|block| block.deferred = Some(Vec::new()));
             session.run_round(&mut blocks)?;
             for block in &blocks {

@@ -1,7 +1,6 @@
 //! The messages between the coordinator of a distributed search and its workers.
 //!
-//! The coordinator runs Python; the workers expand states by the *rules*, the cached runs of the model's
-//! methods. One round of the search is this conversation with each worker:
+//! One round of the search is this conversation with each worker:
 //!
 //! ```text
 //! coordinator                          worker
@@ -10,13 +9,6 @@
 //! WorkerSetup, Command::Continue       SliceResult; repeated until no state is deferred
 //! Transport::exchange                  WorkerOutput, with the successors that are new
 //! ```
-//!
-//! The *frontier* is the states that the breadth-first search expands next, and a *slice* is one worker's
-//! part of it. A worker *defers* a state that it cannot finish alone, for example because no rule covers it.
-//! The coordinator then runs the model's methods on that state, and sends the extended rules in a new
-//! `WorkerSetup`. Each state is owned by one worker, chosen by its hash. In the *exchange*, the workers send
-//! each successor to its owner, which stores it if it is new. The coordinator keeps all states in an
-//! *archive* of encoded *segments*.
 
 use std::sync::{Arc, RwLock};
 
@@ -49,11 +41,8 @@ pub fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, SearchError> {
 #[derive(Serialize, Deserialize)]
 pub struct WorkerSetup<L = Layout> {
     pub rules: Arc<RwLock<RuleSet>>,
-    /// The position of each variable in the bits of a state.
     pub layout: L,
-    /// The rules and states of the abstract model, if the model must refine one.
     pub refinement: Option<PackedRefinement>,
-    /// The *goals* (`@sometimes` properties) that some state has satisfied. They are not evaluated again.
     pub reached_goals: TreeSet,
     pub check_deadlock: bool,
 }
@@ -68,11 +57,9 @@ pub fn encode_setup(session: &Session) -> Message {
     })
 }
 
-/// A command to a worker.
 #[derive(Serialize, Deserialize)]
 pub enum Command {
-    /// Start on a slice of the frontier, and reply with a `SliceResult`. `mode` says whether to compute
-    /// successors or only to check the states. `is_initial` is whether they are the model's initial states.
+    /// Start on a slice of the frontier, and reply with a `SliceResult`.
     Begin { states: SegmentRange, mode: BlockMode, is_initial: bool },
     /// Retry the deferred states of the slice, and reply with a `SliceResult`.
     Continue,
@@ -86,18 +73,15 @@ pub enum Command {
 /// The progress on a frontier slice.
 #[derive(Serialize, Deserialize)]
 pub struct SliceResult {
-    /// The statistics, such as the number of transitions, of all states that are not deferred.
+    /// The counts of all states that are not deferred.
     pub tally: Tally,
-    /// The states that the rules do not cover, or that reach a goal or have a violation.
     pub deferred: PackedStates,
-    /// The state numbers of the deferred states.
     pub deferred_numbers: Vec<u64>,
 }
 
 /// The new successors of a frontier slice.
 #[derive(Serialize, Deserialize)]
 pub struct WorkerOutput {
-    /// The states, in the form in which the coordinator archives them.
     pub segments: Vec<EncodedSegment>,
     /// The memory that the worker's store uses.
     pub bytes: u64,

@@ -1,7 +1,7 @@
 //! Distributed breadth-first search, with the same state numbers, counts and traces as a local search.
 //!
-//! The *coordinator* runs Python, and owns the *rules*: the decision trees that cache the model's methods.
-//! The *workers* have copies of the rules, and no Python. A *round* covers a part of one level:
+//! The *coordinator* runs Python, and owns the rules. The *workers* have copies of the rules, and no Python.
+//! Here, a round covers a part of one level:
 //!
 //! 1. Each worker expands a *slice* of those states. It *defers* a state that the rules do not cover, or that
 //!    reaches a goal or has a violation.

@@ -1,19 +1,14 @@
 //! The coordinator's connection to the workers of a distributed search.
 //!
 //! Python implements `Transport`, which moves bytes. `WorkerPool` adds three things: it encodes commands and
-//! decodes replies, it sends the *setup* (the model's cached rules and the options) whenever the workers'
-//! copy is outdated, and it replaces lost workers. A caller repeats its work in this form until there is a
-//! result:
+//! decodes replies, it sends the `WorkerSetup` whenever the workers' copy is outdated, and it replaces lost
+//! workers. A caller repeats its work in this form until there is a result:
 //!
 //! ```text
 //! pool.ensure_started()       starts workers, at first and after a loss
 //! pool.send(...)              fails with WorkerLost if one of them dies
 //! pool.handle_loss(result)    returns None if the work must be repeated
 //! ```
-//!
-//! The *coordinator* is the process that drives the search and runs the model's Python methods. It caches
-//! their results as *rules*, which are in its `Session`. The workers compute successors from a copy of those
-//! rules. In each *round*, every worker expands a share of the states.
 
 use std::error::Error;
 use std::fmt;
@@ -30,9 +25,8 @@ pub trait Transport: Send {
     fn start_workers(&self) -> Result<(usize, u64), SearchError>;
     /// Sends each worker the setup, if any, and then its command. Returns the replies.
     fn send(&self, setup: Option<Message>, commands: Vec<Message>) -> Result<Vec<Message>, SearchError>;
-    /// Runs the all-to-all exchange that follows an expansion. Each state has one owner among the workers.
-    /// Every worker sends its successors to their owners (`Worker::partition`), the owners find out which are
-    /// new (`Worker::insert_owned`), and every worker reports the new ones (`Worker::collect_output`).
+    /// Runs the all-to-all exchange: `Worker::partition`, `insert_owned` and `collect_output` on every
+    /// worker.
     fn exchange(&self) -> Result<Vec<Message>, SearchError>;
 }
 
@@ -52,7 +46,6 @@ impl Error for WorkerLost {}
 /// dead machine may cause two or three losses before it is recognised as dead.
 const MAX_CONSECUTIVE_LOSSES: u32 = 6;
 
-/// The workers, and the state of the connection to them.
 pub struct WorkerPool {
     transport: Box<dyn Transport>,
     /// The number of workers; 0 until they are started, and after a loss.

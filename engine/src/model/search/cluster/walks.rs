@@ -1,8 +1,7 @@
 //! Distributed random walks, with the same result as on one machine.
 //!
-//! A walk is determined by its number. It evaluates the model by the *rules*, the cached runs of its methods,
-//! and only the coordinator can have Python extend those. So workers run *batches* of walks ahead of the
-//! coordinator, and *defer* each walk that the rules do not cover, or that reaches a new goal or a violation:
+//! A walk is determined by its number. Workers run batches of walks ahead of the coordinator, and defer each
+//! walk that the rules do not cover, or that reaches a new goal or a violation:
 //!
 //! ```text
 //! batch 512..1024   on a worker:       the counts of 510 walks; 600 and 777 are deferred
@@ -10,12 +9,7 @@
 //! ```
 //!
 //! The coordinator takes the batches in order, and runs the deferred walks of each. A walk that was not
-//! deferred needed nothing from Python. So Python gets the same *queries* (requests to run a method) as in a
-//! search on one machine.
-//!
-//! A *goal* is a condition that some state should satisfy. A rule comes from a *tracked* run of a method,
-//! which records what it read, and so serves many states. A *direct* run records nothing, and its result
-//! serves one state.
+//! deferred needed nothing from Python. So Python gets the same queries as in a search on one machine.
 
 use std::collections::VecDeque;
 use std::mem::take;
@@ -53,8 +47,7 @@ impl WalkCommand {
         let mut results = Vec::new();
         for batch in self.batches {
             let mut walkers = self.walks.create_walkers(batch.collect());
-            // A walker performs one walk. In one round it runs until it ends, or until it lacks a rule, which
-            // leaves it pending. Its finding is a violation.
+            // A walker that lacks a rule stays pending.
             session.run_round(&mut walkers)?;
             let mut result = BatchResult::default();
             result.summary.states.level = self.level;
@@ -97,7 +90,6 @@ impl DistributedWalks {
             if let Some(result) = self.prefetched.pop_front() {
                 break result;
             }
-            // If a worker is lost, `handle_loss` gives `None`, and the loop tries again with new workers.
             let attempt = self.prefetch(session, walks, batches, summary.states.level);
             self.prefetched.extend(self.pool.handle_loss(attempt)?.into_iter().flatten().flatten());
         };

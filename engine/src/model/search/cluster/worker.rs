@@ -1,12 +1,6 @@
-//! A worker of a distributed search. It has two jobs.
+//! A worker of a distributed search. It expands slices, and holds the part of the visited set that it owns.
 //!
-//! First, `execute` expands a *slice*, a range of the states of the current breadth-first level. The worker
-//! has no Python, but only a copy of the *rules*, the cached runs of the model's methods. If they do not
-//! cover a state, the worker *defers* it to the coordinator, which runs Python on it. The coordinator then
-//! sends the new rules to `apply_setup`, and `Command::Continue` retries the deferred states.
-//!
-//! Second, it holds a part of the visited set: the states that it *owns* by their hash. After each slice, all
-//! workers do an *exchange*, to find out which of their successors are new:
+//! After each slice, all workers do an exchange, to find out which of their successors are new:
 //!
 //! ```text
 //! worker 0   partition        sends successors a and c to their owner, worker 1, and b to itself
@@ -14,9 +8,7 @@
 //! worker 0   collect_output   drops a, and returns c to the coordinator, with b if that is new
 //! ```
 //!
-//! The *layout* says which bits of a state hold each variable. The store splits a state into parts that
-//! states share, and identifies it by a 64-bit *root*. A root is valid only in that store and layout, so
-//! states are *packed* with their contents to go to another machine.
+//! A root is valid only in one store and layout, so states travel as `PackedStates`.
 
 use std::sync::Arc;
 
@@ -31,7 +23,6 @@ use crate::util::budget::{Limits, StopReason};
 pub struct Worker {
     /// Its store has the owned states, and the shared parts of all states that the worker has seen.
     session: Session<'static>,
-    /// Computes the owner of a state.
     partitioner: Partitioner,
     slice: Option<FrontierSlice>,
     /// The roots of visited states from the coordinator's archive. The next exchange sends each to its owner.
@@ -132,8 +123,6 @@ impl Worker {
                 bitmaps[usize::from(owner)][position / 8] >> (position % 8) & 1 == 1
             });
             successors.retain(|_| are_new.next() == Some(true));
-            // The coordinator archives states in segments. Each state comes with the number of its parent,
-            // which is at `index` in the slice, and with the number of symmetric states that it stands for.
             for chunk in successors.chunks(SEGMENT_STATES) {
                 let packed = space.pack(chunk.iter().map(|state| state.root));
                 let parents = chunk.iter().map(|state| states.first + u64::from(state.index));
@@ -148,7 +137,7 @@ impl Worker {
     }
 }
 
-/// A search calls Python through its `Host`. A worker has no Python, and defers the states that need it.
+/// A worker has no Python, and defers the states that need it.
 struct NullHost;
 
 impl Host for NullHost {

@@ -1,13 +1,4 @@
 //! What a search needs from Python.
-//!
-//! The engine evaluates each of the model's methods by a decision *tree* of the runs that Python has made so
-//! far. A *miss* is a state that a tree does not cover. Python can answer it in two ways:
-//!
-//! * A *tracked* run records its footprint, what it read and wrote, and so extends the tree.
-//! * A *direct* run gives the results for one state only. That is cheaper if footprints rarely apply again.
-//!
-//! A *blind update*, such as `acks.add(1)`, changes a slot (variable) without reading it. A table has the new
-//! value for each old one, and Python computes its entries too.
 
 use super::SearchError;
 use crate::model::expand::Miss;
@@ -15,7 +6,6 @@ use crate::model::rules::DirectResult;
 use crate::model::search::direct::{DirectQuery, Plan};
 use crate::model::search::views::ViewKey;
 
-/// The callbacks into Python.
 pub trait Host: Sync {
     /// Runs the method of each miss, and adds its footprint to the rules.
     fn learn(&self, role: ModelRole, misses: Vec<Miss>) -> Result<(), SearchError>;
@@ -37,8 +27,7 @@ pub trait Host: Sync {
     fn run_directly(&self, _queries: &[DirectQuery]) -> Result<Vec<Vec<DirectResult>>, SearchError> {
         unreachable!("no tree is direct without a plan")
     }
-    /// Whether the model has a `@view`: a function of the state, such that states with the same view count as
-    /// one. Python computes it from a `ViewKey`, which has what the view needs of a state.
+    /// Whether the model has a `@view`.
     fn has_view(&self) -> bool {
         false
     }

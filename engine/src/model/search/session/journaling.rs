@@ -1,14 +1,13 @@
-//! Records a search's queries to Python in the *journal*, its checkpoint file, and repeats them on a resume.
+//! Records a search's queries to Python in the journal, and repeats them on a resume.
 //!
-//! A *query* has Python run one of the model's methods. The journal does not hold what Python recorded of
-//! those runs, the *rules*, but only a *digest* (hash) of each:
+//! The journal does not hold the rules that the queries gave, but only a digest of each:
 //!
 //! ```text
 //! first process   answers the queries, and writes them with the digests of the rules that they gave
 //! resumed one     reads the queries, has Python answer them again, and compares the digests
 //! ```
 //!
-//! If the digests differ, the model has changed. A *tree* is the number of a method with its arguments.
+//! If the digests differ, the model has changed.
 
 use std::hash::Hasher;
 use std::io;
@@ -25,7 +24,7 @@ impl Session<'_> {
     /// Answers the queries and journals them. Returns whether the layout changed, so that the tasks must
     /// restart.
     pub(super) fn answer_and_journal(&mut self, mut queries: Queries) -> Result<bool, SearchError> {
-        self.plan(&mut queries)?; // applies `Host::plan`
+        self.plan(&mut queries)?;
         let mut direct = std::mem::take(&mut queries.direct);
         self.tracked_queries += (queries.misses.len() + queries.abstract_states.len()) as u64;
         self.direct_queries += (direct.run_count + queries.updates.len()) as u64;
@@ -46,7 +45,6 @@ impl Session<'_> {
     /// Repeats the queries of a journal record, and fails if the replies differ.
     pub fn replay_queries(&mut self, record: &mut Record) -> Result<(), SearchError> {
         let (mut queries, mut expected) = (Queries::default(), Vec::new());
-        // `serialize` works in both directions. This record is being read, so the calls fill their arguments.
         queries.serialize(record);
         serialize_digests(&mut expected, record);
         let mut direct = DirectQueries::default();

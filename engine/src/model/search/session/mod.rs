@@ -1,17 +1,19 @@
 //! The loop of every explicit search: run tasks in parallel, query Python for what they lack, and repeat.
 //!
-//! The engine evaluates the model's methods by its *rules*: decision trees of the runs that Python has made
-//! so far. A *task*, such as expanding 512 states, goes as far as the rules allow. For each *miss*, a state
-//! that a tree does not cover, it notes a *query*. `Session::run_to_completion` then repeats:
+//! `Session::run_to_completion` repeats:
 //!
-//! 1. A *round*: threads advance all pending tasks. The shared data is read-only, so they need no locks.
+//! 1. A round: threads advance all pending tasks. The shared data is read-only, so they need no locks.
 //! 2. The queries of the tasks are merged, in the order of the tasks. If there are none, the loop ends.
-//! 3. Python answers them, through `Host`, and the rules grow.
-//! 4. If new values have outgrown the bit layout, all states are encoded again, and the tasks start over.
+//! 3. Python answers them, and the rules grow.
+//! 4. If new values have outgrown the layout, all states are encoded again, and the tasks start over.
 //!
 //! The queries depend only on the tasks and the rules, never on the number of threads or their timing. So
-//! Python sees values in the same order on every run, and gives them the same numbers. A resumed search
-//! relies on that, because it repeats the queries from its checkpoint file, the *journal*.
+//! Python sees values in the same order on every run, and gives them the same codes. A resumed search relies
+//! on that, because it repeats the queries from its journal.
+//!
+//! * `host`: the callbacks into Python.
+//! * `threads`: runs one round.
+//! * `journaling`: records the queries, and repeats them on a resume.
 
 mod host;
 mod journaling;
@@ -55,14 +57,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(30);
 
 /// The number of misses that Python answers between two polls.
 const MISSES_PER_POLL: usize = 64;
-/// The same for the results of updates such as `x += 1`, most of which need no Python code.
+/// The same for the entries of blind updates, most of which need no Python code.
 const UPDATES_PER_POLL: usize = 1024;
 
 /// A model, its visited states and its threads, for the duration of one call from Python.
 pub struct Session<'h> {
     pub host: &'h dyn Host,
     pub space: StateSpace,
-    /// A second, *abstract* model, which must allow each step of this one.
     pub refinement: Option<Refinement>,
     pub options: SearchOptions,
     /// The `@sometimes` properties that some state has satisfied. They need not be evaluated again.
@@ -80,7 +81,7 @@ pub struct Session<'h> {
     pub journal_error: Option<io::Error>,
     /// The text of that error, until the host has been notified.
     unreported_error: Option<String>,
-    /// They compute successors. There is one for each thread.
+    /// One for each thread.
     expanders: Vec<Expander>,
     poller: Poller,
 }
@@ -134,7 +135,6 @@ impl<'h> Session<'h> {
         self.expanders.len()
     }
 
-    /// Removes all states.
     pub fn clear(&mut self) {
         self.space.clear();
         self.reset_expanders();
@@ -171,12 +171,9 @@ impl<'h> Session<'h> {
         let rules = Arc::clone(&self.space.rules);
         let rules = rules.read().expect("rules are not poisoned");
         self.reached_goals.resize(rules.forest.trees.len());
-        // An index evaluates all trees at once, but takes time to build. `states` decides whether that pays.
         let states = tasks.iter().map(Task::indexable_states).sum();
         self.space.index_cache.prepare(&rules, &self.space.layout, &self.reached_goals, states);
         let mut expanders = std::mem::take(&mut self.expanders);
-        // The snapshot is the read-only data of this round. A check of steps needs the full contents of each
-        // successor (its *words*), and not only its identity in the store.
         let checks_steps = self.refinement.is_some() || !self.space.affected.step_properties.is_empty();
         let snapshot = self.space.snapshot(&rules, &self.reached_goals, T::NEEDS_WORDS || checks_steps);
         for expander in &mut expanders {
@@ -208,8 +205,6 @@ impl<'h> Session<'h> {
     ) -> Result<bool, SearchError> {
         let abstract_rules = self.refinement.as_ref().map(|refinement| refinement.space.read_rules());
         let abstract_symmetry = abstract_rules.as_ref().and_then(|rules| rules.symmetry.as_ref());
-        // Some misses are in trees that check whether the model treats interchangeable nodes alike. The
-        // engine answers those itself, which may add ordinary queries.
         queries.resolve_symmetry_checks(
             &mut self.space.rules.write().expect("rules are not poisoned"),
             abstract_symmetry,
@@ -253,7 +248,6 @@ impl<'h> Session<'h> {
 
     /// Returns whether `count` more states fit within the memory limit.
     pub fn has_room_for(&self, count: usize) -> bool {
-        // A *root* is the 64 bits that identify a stored state. Old ones may *spill* to a disk *archive*.
         let roots = self.space.store.roots();
         let growth = self.space.store.bytes_needed(count) as u64;
         // If states can spill to disk, keep a margin of 10% below the limit.
@@ -265,12 +259,11 @@ impl<'h> Session<'h> {
     }
 }
 
-/// Options and limits of an explicit-state search.
 #[derive(Default, Clone)]
 pub struct SearchOptions {
     pub max_depth: Option<u64>,
     pub max_states: Option<u64>,
-    /// Unlike at `max_states`, the search stops between two batches of states, and can be resumed.
+    /// Unlike at `max_states`, the search stops between two windows, and can be resumed.
     pub pause_states: Option<u64>,
     pub limits: Limits,
     /// With a disk archive: the most states to keep in memory. `None` means as many as fit.

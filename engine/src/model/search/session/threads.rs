@@ -1,5 +1,5 @@
-//! Advances a list of tasks once, on several threads. Each thread has its own `Expander`, which computes the
-//! successors of states, and takes the next free task whenever it has finished one.
+//! Advances a list of tasks once, on several threads. Each thread has its own `Expander`, and takes the next
+//! free task whenever it has finished one.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,7 +18,6 @@ pub fn run_parallel<T: Task>(
     tasks: &mut [&mut T],
     mut poll: impl FnMut() -> Result<(), SearchError>,
 ) -> Result<(), SearchError> {
-    // The calling thread takes the first expander.
     let (first, others) = expanders.split_first_mut().expect("there is at least one worker");
     let spawned = others.len().min(tasks.len().saturating_sub(1));
     let spawned = if spawned > 0 { spawned.min(stack_allowance() / STACK_BYTES) } else { 0 };

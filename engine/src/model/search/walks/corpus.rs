@@ -10,10 +10,7 @@
 //! The later in the search a feature is first seen, the rarer it is. So the corpus keeps the paths to the
 //! latest new features.
 //!
-//! Walks run in parallel, in batches called *generations*. A walk may start from a path that it gets from
-//! `draw`. It passes each of its steps to `add_step` and `find_new`, and returns the new features as a
-//! `Discovery`. After the generation, the search passes all discoveries to `update`. The corpus changes only
-//! then, so the results of walks do not depend on their timing.
+//! The corpus changes only between generations, so the results of walks do not depend on their timing.
 
 use serde::{Deserialize, Serialize};
 
@@ -76,7 +73,6 @@ pub struct NewFeature {
 /// A walk with new features.
 #[derive(Serialize, Deserialize)]
 pub struct Discovery {
-    /// The number of the walk.
     pub walk: u64,
     pub path: Path,
     pub features: Vec<NewFeature>,

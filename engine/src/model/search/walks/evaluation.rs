@@ -1,8 +1,7 @@
 //! Evaluates the model on one state of a random walk, without storing the state.
 //!
-//! The `Expander` does the work, by the method runs that Python has recorded so far (in the `Snapshot`). If
-//! they do not cover the state, the functions here add *queries* for Python and return `Blocked`. The caller
-//! repeats the call once Python has answered. A state is given as its variables packed into 64-bit *words*.
+//! If the rules do not cover the state, the functions here add queries and return `Blocked`. The caller
+//! repeats the call once Python has answered.
 
 use super::path::WalkStep;
 use crate::model::expand::{Expander, Snapshot, Target};
@@ -33,10 +32,8 @@ pub fn evaluate(
     Err(Blocked)
 }
 
-/// Computes the successor of the expander's state by a step, and leaves it in `expander.successor()`.
-///
-/// The result is `Target::Same` if nothing changed. An update such as `count += 1` is a table from old values
-/// to new ones, and the call is blocked if Python has yet to compute the entry.
+/// Computes the successor of the expander's state by a step, and leaves it in `expander.successor()`. The
+/// result is `Target::Same` if nothing changed.
 pub fn apply(
     snapshot: &Snapshot,
     expander: &mut Expander,

@@ -7,6 +7,10 @@
 //! 5. `shrinking` looks for a shorter counterexample, once a walk has found one.
 //!
 //! They share `path`, the record of a walk, and `evaluation`, which evaluates the model on one state.
+//!
+//! Walks are numbered, and grouped in two ways. The walks of a *batch* run in parallel, and Python answers
+//! their queries at once. The batches of a *generation* use the same corpus, so a cluster can run them at
+//! once. A walk's *script* is the given steps that it follows before it takes random ones.
 
 mod corpus;
 mod evaluation;

@@ -6,9 +6,6 @@
 //! nodes    INITIAL -> b -> c,  and  INITIAL -> c,  c -> d
 //! states   0: INITIAL    1: b    2: c    3: d                 depth_ends: [1, 3, 4]
 //! ```
-//!
-//! A *tree* is the number of an action or a predicate, and a *label* is a predicate's value in one state. A
-//! node is *unexpanded* if its steps are unknown.
 
 use super::path::WalkStep;
 use super::property::LivenessProperty;
@@ -19,7 +16,6 @@ use crate::model::search::report::LivenessViolation;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::FilteredGraph;
 
-/// A subgraph as the liveness checks need it: with its states numbered in breadth-first order.
 pub struct NumberedGraph {
     graph: StateGraph,
     /// The step of the walk for each edge of `graph`.
@@ -61,7 +57,6 @@ impl NumberedGraph {
                 steps.push(step);
             }
             let unexpanded = (!node.is_expanded).then_some(state);
-            // Append one state: its number of edges, their targets and trees, and itself if unexpanded.
             let fits = graph.append(&[targets.len() as u32], &targets, &trees, unexpanded.as_slice());
             assert!(fits, "the states of a walk have fewer than 2^32 steps");
             for (position, labels) in labels.iter_mut().enumerate() {
@@ -88,10 +83,8 @@ impl NumberedGraph {
                 LivenessProperty::Formula { automaton, predicates } => {
                     let predicates =
                         predicates.iter().map(|&(proposition, _)| proposition).zip(&mut labels).collect();
-                    // For each step's tree, the propositions that hold if it is enabled, and if it is taken.
                     let tables = &trees.propositions[position];
                     let alphabet = &Alphabet { predicates, enabled: &tables.enabled, taken: &tables.taken };
-                    // The check searches the product of the graph and the automaton.
                     let factors = Factors { graph, fairness, initial_count: 1, alphabet, automaton };
                     liveness::check_formula(factors, 0, budget)?
                 }
@@ -105,15 +98,6 @@ impl NumberedGraph {
     }
 
     /// Returns the steps of a counterexample and, for a lasso, the length of its stem.
-    ///
-    /// A *lasso* is a path, the *stem*, followed by a cycle that repeats forever.
-    ///
-    /// ```text
-    /// Stuck    states from which a `Recoverable` goal is unreachable; the path leads to the first
-    /// Lasso    a lasso that violates a fixed form; its stem is given as states, and its cycle as edges
-    /// Run      a lasso that violates a formula, as (tree, target) pairs
-    /// Prefix   a finite path that violates a formula, as such pairs
-    /// ```
     fn list_steps(&self, counterexample: liveness::Counterexample) -> (Vec<WalkStep>, Option<usize>) {
         match counterexample {
             liveness::Counterexample::Stuck(StuckStates(stuck)) => (self.path_through(&stuck[..1]), None),

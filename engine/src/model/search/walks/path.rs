@@ -1,14 +1,12 @@
 //! The record of a random walk: its steps, and the violation that it has found.
-//!
-//! A *tree* is the number of a method with its arguments. A method that makes choices has a *branch* for each
-//! enabled combination of them: `choose([a, b])` gives the branches 0 and 1.
 
 use serde::{Deserialize, Serialize};
 
 use crate::model::expand::Step;
 use crate::model::search::report::{Finding, LivenessViolation};
 
-/// A step of a walk: its tree, which of the tree's enabled branches it takes, and the id of its writes.
+/// `branch` is the position among the enabled choices of the tree: `choose([a, b])` gives the branches 0 and
+/// 1.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct WalkStep {
     pub tree: u32,

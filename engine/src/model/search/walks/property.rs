@@ -1,10 +1,7 @@
 //! A liveness property, and what a random walk can conclude about it from a single state.
 //!
-//! In "a request leads to a reply", the reply is the *goal*. A run that stays forever in a state with a reply
-//! satisfies the property, so such a state is no reason to search for a counterexample. A `Recoverable`
-//! property says that its goal stays reachable.
-//!
-//! The `Expander` has evaluated the predicates on the walk's current state.
+//! In "a request leads to a reply", the reply is the goal. A behaviour that stays forever in a state with a
+//! reply satisfies the property, so such a state is no reason to search for a counterexample.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,15 +9,12 @@ use crate::model::expand::{Expander, TreeResult};
 use crate::model::liveness::{Automaton, GOAL, Property};
 use crate::model::rules::Leaf;
 
-/// A liveness property. Each *tree* in it is the decision tree of a predicate on states.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum LivenessProperty {
-    /// A property of a fixed form, such as "leads to". Its tree gives each state a *label*, with one bit
-    /// (`GOAL`) for whether the goal holds, and one for whether the condition that demands the goal holds.
+    /// A property of a fixed form, such as "leads to". Its tree gives each state a label.
     Fixed { tree: u32, kind: Property },
-    /// Any other temporal formula, as the automaton that accepts its violations. The automaton reads a
-    /// *letter* for each state: a bit mask of the propositions that are true. Each entry of `predicates` is
-    /// the bit of one state predicate, and its tree.
+    /// Any other temporal formula, as the automaton that accepts its violations. Each entry of `predicates`
+    /// is the bit of one state predicate in the automaton's letters, and its tree.
     Formula { automaton: Automaton, predicates: Vec<(u64, u32)> },
 }
 
@@ -35,9 +29,8 @@ impl LivenessProperty {
         }
     }
 
-    /// Returns whether a finite path, without a cycle, can violate the property.
-    ///
-    /// That needs a *universal* state of the automaton, from which it accepts every continuation.
+    /// Returns whether a finite path, without a cycle, can violate the property. That needs a state of the
+    /// automaton from which it accepts every continuation.
     pub fn may_have_bad_prefix(&self) -> bool {
         matches!(self, LivenessProperty::Formula { automaton, .. } if automaton.has_universal_state())
     }

@@ -2,8 +2,7 @@
 //!
 //! A uniform choice makes all walks alike: nodes advance at the same pace, no message is very late, and all
 //! permitted faults happen at once. So each walk draws its own `Strategy`, as in swarm testing. A step's
-//! *priority* is a sum of random terms for its method, its nodes and itself, and its *weight* is 2 to that
-//! power:
+//! priority is a sum of random terms for its method, its nodes and itself, and its weight is 2 to that power:
 //!
 //! ```text
 //! step          method + node + step = priority   weight   probability
@@ -18,11 +17,6 @@
 //! In each state, the walker calls `weigh` with the enabled steps. It then calls `take` until it gets a step
 //! that changes the state, and passes that step to `record`. If a state repeats, it calls
 //! `change_priorities`, because the steps of high priority would otherwise repeat the same cycle.
-//!
-//! A step's *tree* is the number of its method with its arguments, and its *branch* says which combination of
-//! choices it makes. The tree's `Signature` has the method, the *actor* (the node that takes the step) and
-//! the *peer* (the sender of its message, or its second node). Nodes are numbered from 1, and 0 means none. A
-//! step is *fair* if the model assumes weak or strong fairness for it. A *depth* is a position in the walk.
 
 use super::path::WalkStep;
 use crate::model::rules::{Signature, TreeDescriptions};
@@ -131,7 +125,6 @@ impl Scheduler {
         Scheduler { strategy, ..Scheduler::uniform(random) }
     }
 
-    /// Makes the priorities change before the next step.
     pub fn change_priorities(&mut self) {
         self.next_change = 0;
     }

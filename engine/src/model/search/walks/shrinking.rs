@@ -1,7 +1,7 @@
 //! The search for a shorter counterexample, after a random walk has found one.
 //!
-//! Each attempt is a new walk that follows a *script*: the best counterexample so far, with some steps
-//! removed. A step of the script that has become disabled is replaced by a similar one, or skipped.
+//! Each attempt is a new walk whose script is the best counterexample so far, with some steps removed. A step
+//! of the script that has become disabled is replaced by a similar one, or skipped.
 //!
 //! ```text
 //! counterexample   read(c1), read(c3), read(c2), write(c1), write(c2)
@@ -12,11 +12,6 @@
 //! `shrink` first removes steps systematically, and then tries random variations. An attempt is checked like
 //! any other walk, so the result is always a real counterexample, though perhaps to another property. The
 //! effort is limited by counts and not by time, so the result is deterministic.
-//!
-//! A counterexample violates safety, or one of three kinds of liveness: it ends in a cycle, it is a finite
-//! *bad prefix* that violates a temporal formula by itself, or it ends in a state from which a *goal* (a
-//! condition that must stay reachable) cannot be reached. A `Scheduler` is a random policy that chooses the
-//! steps of a walk.
 
 use super::path::{Counterexample, Path, Violation, WalkStep};
 use super::scheduler::Scheduler;
@@ -27,15 +22,14 @@ use crate::model::search::report::{FindingKind, LivenessViolation};
 use crate::model::search::session::{SearchError, Session};
 use crate::util::random::Random;
 
-/// The most *work* for the systematic removals. The unit is a state that the engine evaluates; a million are
+/// The most work for the systematic removals. The unit is a state that the engine evaluates; a million are
 /// roughly a second.
 const REMOVAL_WORK: u64 = 3_000_000;
 /// The same for all random attempts.
 const RANDOM_WORK: u64 = 1_000_000;
 /// The same for all attempts with `LARGE_GOAL_SEARCHES`.
 const GOAL_SEARCH_WORK: u64 = 2_000_000;
-/// The work of one query, which runs a method in Python. A *tracked* run records what it reads, and a
-/// *direct* run does not.
+/// The work of one query, which runs a method in Python.
 const TRACKED_RUN_WORK: u64 = 100;
 const DIRECT_RUN_WORK: u64 = 5;
 
@@ -128,8 +122,8 @@ impl Shrinker<'_, '_> {
         matches!(self.best.violation, Violation::Liveness(_))
     }
 
-    /// A violation of liveness without a cycle has no `stem` (the number of steps before the cycle). It is
-    /// then a bad prefix if the property can have one, and otherwise an unreachable goal.
+    /// A violation of liveness without a cycle is a bad prefix if the property can have one, and otherwise an
+    /// unreachable goal.
     fn is_about_unreachable_goal(&self) -> bool {
         matches!(self.best.violation, Violation::Liveness(LivenessViolation { property, stem: None })
             if !self.walks.liveness[property].may_have_bad_prefix())
@@ -192,8 +186,7 @@ impl Shrinker<'_, '_> {
         }
     }
 
-    /// Groups the steps by `key`, and tries to remove each group. A step's `Signature` has its method, and
-    /// the node that takes it (`actor`).
+    /// Groups the steps by `key`, and tries to remove each group.
     fn remove_groups(&mut self, key: fn(Signature) -> u32) -> Result<(), SearchError> {
         let key_of = |session: &Session, step: &WalkStep| {
             key(session.space.read_rules().descriptions.signature(step.tree))

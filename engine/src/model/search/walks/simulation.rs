@@ -1,25 +1,10 @@
 //! The loop over random walks. The entry point is `RandomWalks::run`.
 //!
-//! A *walk* starts in an initial state of the model, takes random steps, and checks the properties on its
-//! way. A `Walker` executes one. Walks are numbered, and grouped in two ways:
-//!
-//! * The walks of a *batch* run in parallel. When they meet states that the engine's cached *rules* do not
-//!   cover, Python runs the methods for all of them at once.
-//! * The batches of a *generation* use the same *corpus*: the paths of earlier walks to rare events, from
-//!   which most walks start. So a cluster can run them at once. The corpus is updated between generations.
-//!
 //! The first generations have 16 walks, since those need Python for nearly every step. Later, 32,000 earlier
 //! walks give a generation of 1,000. The sizes depend on nothing but the options, so one seed gives one
 //! result.
 //!
 //! The loop ends after the first batch with a violation, whose counterexample is then shrunk.
-//!
-//! Other terms:
-//!
-//! * A *slot* is one variable of the encoded state, and a state's *words* are its slots packed into bits.
-//! * The rules have one decision *tree* for each method with its arguments. A step is a tree with *picks*,
-//!   the alternatives that it takes at nondeterministic choices. Its *outcome* is the list of its writes.
-//! * The `Session` holds the rules, the limits and the progress, and makes the calls to Python.
 
 use std::error::Error;
 use std::ops::Range;
@@ -50,9 +35,8 @@ const BATCH_STEPS: u64 = 50_000;
 const MIN_BATCH_WALKS: u64 = 16;
 const MAX_BATCH_WALKS: u64 = 512;
 
-/// A `Recoverable` property says that some condition, its goal, always stays reachable. A walk that ends in a
-/// state where the condition is false searches for it from there. Half of the walks search this many states,
-/// a quarter twice as many, and so on.
+/// A walk that ends without the goal of a `Recoverable` property searches for it from there. Half of the
+/// walks search this many states, a quarter twice as many, and so on.
 const MIN_GOAL_SEARCH_STATES: usize = 16;
 const MAX_GOAL_SEARCH_DOUBLINGS: u32 = 10;
 
@@ -80,15 +64,13 @@ pub struct RandomWalks {
 /// `Termination::States`. For walks, that reason stands for any limit on their size.
 pub type StopRule<'a> = &'a dyn Fn(u64, u64) -> Result<bool, SearchError>;
 
-/// The state of a run of walks.
 struct Simulation<'a> {
     walks: RandomWalks,
     cluster: Option<DistributedWalks>,
     max_cache_bytes: u64,
     should_stop: StopRule<'a>,
     summary: Summary,
-    /// The `@sometimes` properties that some walk has satisfied, each as its tree and -1. An exhaustive
-    /// search reports the number of a stored state in place of -1, but walks store no states.
+    /// As `Report::goals`.
     goals: Vec<(u32, i64)>,
     counterexample: Option<Counterexample>,
 }
@@ -123,13 +105,12 @@ impl RandomWalks {
         Ok(simulation.into_report(session, stop))
     }
 
-    /// Creates the walkers with these numbers.
     pub fn create_walkers(&self, numbers: Vec<u64>) -> Vec<Walker<'_>> {
         numbers.into_iter().map(|number| Walker::new(self, self.plan(number))).collect()
     }
 
-    /// Draws the start and the scheduler of a walk. Three of four guided walks try to start with a path from
-    /// the corpus. That path is the walk's *script*, and the scheduler chooses the steps after it.
+    /// Draws the script and the scheduler of a walk. Three of four guided walks try to start with a path from
+    /// the corpus.
     fn plan(&self, number: u64) -> WalkPlan {
         let mut random = Random::new(self.seed, number);
         let initial = random.below(self.initial.len());
@@ -153,7 +134,6 @@ impl RandomWalks {
         }
     }
 
-    /// Returns the words of one of the initial states.
     pub fn encode_initial(&self, layout: &Layout, number: usize) -> Vec<u64> {
         let mut words = vec![0; layout.words];
         layout.encode(&self.initial[number], &mut words);
@@ -165,8 +145,6 @@ impl RandomWalks {
         let mut words = self.encode_initial(snapshot.layout, path.initial);
         let mut states = vec![words.clone()];
         for step in &path.steps {
-            // A blind update, such as `x += 1`, takes the new value from a table that Python fills on demand.
-            // The walk has taken this step, so the entry exists.
             let edited = edit_words(snapshot, step.outcome, &mut words);
             assert!(edited.is_ok(), "the blind updates of a step that was taken are known");
             states.push(words.clone());
@@ -257,7 +235,6 @@ impl Simulation<'_> {
             }
             walker.add_to(&mut self.summary);
         }
-        // For walks, `window_end` is the number of states before the next batch.
         session.window_end = self.summary.states.estimate();
         session.progress.states = self.summary.states.estimate();
         session.progress.transitions = self.summary.tally.transitions;

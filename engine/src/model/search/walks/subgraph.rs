@@ -1,31 +1,27 @@
 //! Liveness checking on the states of one random walk.
 //!
-//! A cycle in a walk is not yet a counterexample: a fair action may be enabled all along it. So the
-//! *subgraph* has the states of the walk with all their steps, also those that the walk did not take:
+//! A cycle in a walk is not yet a counterexample: a fair action may be enabled all along it. So the subgraph
+//! has the states of the walk with all their steps, also those that the walk did not take:
 //!
 //! ```text
 //! walk       a -> b -> c -> b
 //! subgraph   a -> b <-> c,   and  c -> OUTSIDE  by a step to a state that the walk did not visit
 //! ```
 //!
-//! `OUTSIDE` is one *unexpanded* state, of which the liveness checks assume nothing. They still see that the
+//! `OUTSIDE` is one unexpanded state, of which the liveness checks assume nothing. They still see that the
 //! step is enabled in c. So fairness is decided exactly, and each counterexample in the subgraph is one of
 //! the model.
 //!
 //! A `Recoverable` property says that its goal stays reachable. A violation of that can be shown only if all
-//! states that follow are known. So if the walk ends without such a goal, a limited *search for goals* adds
+//! states that follow are known. So if the walk ends without such a goal, a limited search for goals adds
 //! states from the last one on, until it finds the goal.
 //!
-//! The walker calls `Subgraph::new`, `search_for`, and then `check` until it is not blocked. To *expand* a
-//! state is to compute its steps. `check` works in three phases:
+//! `Subgraph::check` works in three phases:
 //!
 //! 1. The search for goals expands states, and adds their successors to the subgraph.
 //! 2. The states of the walk are expanded, and any new successor counts as `OUTSIDE`. This is skipped if all
 //!    goals were found and `checks_walk` is false, because there is then no counterexample to look for.
 //! 3. The liveness checks run on the subgraph.
-//!
-//! A state is given as its packed *words*, and a *tree* is the number of an action or a predicate. The work
-//! is `Blocked` whenever Python must first run a method on some state.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -40,7 +36,6 @@ use crate::model::search::task::{Context, Queries};
 use crate::util::budget::Budget;
 use crate::util::hashing::FastMap;
 
-/// A state of the subgraph.
 #[derive(Default)]
 pub struct Node {
     words: Arc<[u64]>,

@@ -1,10 +1,10 @@
 //! The counts of many random walks, in bounded memory. They do not depend on the order in which walks are
 //! added.
 //!
-//! Walks store no states, so the number of distinct states is estimated from a sample of their *fingerprints*
-//! (hashes), by adaptive sampling. At `level` k, the sample has the fingerprints that start with k zero bits,
-//! which is one in 2^k. So 50,000 fingerprints at level 3 mean about 400,000 states. The level starts at 0,
-//! where the count is exact, and rises whenever the sample gets too large.
+//! Walks store no states, so the number of distinct states is estimated from a sample of their fingerprints,
+//! by adaptive sampling. At `level` k, the sample has the fingerprints that start with k zero bits, which is
+//! one in 2^k. So 50,000 fingerprints at level 3 mean about 400,000 states. The level starts at 0, where the
+//! count is exact, and rises whenever the sample gets too large.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,6 @@ use crate::util::hashing::FastSet;
 
 /// The largest sample. If there are more distinct states, the standard error of the estimate is below 1 %.
 const MAX_FINGERPRINTS: usize = 1 << 16;
-/// The most entries of `Summary::discoveries`.
 const MAX_DISCOVERIES: usize = 1024;
 
 /// Estimates the number of distinct states.
@@ -47,7 +46,6 @@ impl StateCounter {
         other.sample.into_iter().for_each(|fingerprint| self.add(fingerprint));
     }
 
-    /// Returns the estimated number of distinct fingerprints that were added.
     pub fn estimate(&self) -> u64 {
         (self.sample.len() as u64) << self.level
     }
@@ -57,19 +55,17 @@ impl StateCounter {
     }
 }
 
-/// The combined results of some walks. A walk is one random path through the states of a model.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Summary {
     /// The number of walks that have checked a state.
     pub walks: u64,
     /// The number of steps of the longest walk.
     pub depth: u64,
-    /// Further counts, such as the number of transitions that each method has made.
     pub tally: Tally,
     pub states: StateCounter,
-    /// The walks that met a rare event, sorted by `walk`, the walk's number. From time to time they are moved
-    /// to the *corpus*, the paths from whose ends later walks may start. If there are too many before that,
-    /// those with the lowest numbers are kept, so that the order in which walks finish does not matter.
+    /// The walks with new features, sorted by their numbers, until they are moved to the corpus. If there are
+    /// too many, those with the lowest numbers are kept, so that the order in which walks finish does not
+    /// matter.
     pub discoveries: Vec<Discovery>,
 }
 

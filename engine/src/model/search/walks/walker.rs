@@ -1,24 +1,18 @@
-//! One random walk. It follows a *script*, a given list of steps, as far as that is possible, and then takes
-//! random steps.
+//! One random walk. It follows its script as far as that is possible, and then takes random steps.
 //!
-//! A walk evaluates the model by decision *trees*, which cache the runs of its Python methods; each tree is
-//! one method with its arguments. If a tree does not cover a state, the walk adds a *query* for Python and is
-//! `Blocked`. It must be able to resume there, so it is a state machine:
+//! A walk that needs a query is `Blocked`. It must be able to resume there, so it is a state machine:
 //!
 //! ```text
 //! Start -> (CheckState <-> TakeStep) -> CheckLiveness -> Done
 //! ```
 //!
-//! * `CheckState` checks the properties of the state, and chooses a step. If the state exceeds a *bound*, a
-//!   condition by which the model limits the search, the walk goes back one step and chooses again.
+//! * `CheckState` checks the properties of the state, and chooses a step. If the state exceeds a bound, the
+//!   walk goes back one step and chooses again.
 //! * `TakeStep` checks that step against the refinement and the step properties, and takes it.
 //! * `CheckLiveness` follows when no step is left or the walk is long enough, if a liveness property may be
 //!   violated.
 //!
-//! A violation ends the walk at once, and sets `Walker::counterexample`. The entry point is `Task::advance`.
-//! The search calls it, collects the queries with `take_queries`, has Python extend the trees, and calls it
-//! again, until `is_pending` is false. The `Expander` evaluates the trees on one state at a time, and has the
-//! results in its fields. Several walks take turns to use it.
+//! A violation ends the walk at once, and sets `Walker::counterexample`.
 
 use super::corpus::{Discovery, FeatureExtractor, NewFeature};
 use super::evaluation::{Blocked, apply, evaluate, list_enabled_steps};
@@ -44,7 +38,6 @@ const NOT_STORED: u32 = 0;
 /// Everything that determines a walk.
 #[derive(Clone)]
 pub struct WalkPlan {
-    /// Identifies the walk among those of the search.
     pub number: u64,
     /// A step of the script that is disabled is replaced by a similar one, or skipped.
     pub script: Path,
@@ -52,10 +45,8 @@ pub struct WalkPlan {
     pub scheduler: Option<Scheduler>,
     /// The most steps of the walk.
     pub length: usize,
-    /// If false, the walk ignores the liveness properties.
     pub checks_liveness: bool,
-    /// A `Recoverable` property says that its goal stays reachable. This many states may be searched for the
-    /// goal, from the last state of the walk.
+    /// The most states to search for the goal of a `Recoverable` property, from the last state of the walk.
     pub goal_search_states: usize,
 }
 
@@ -79,7 +70,7 @@ struct WalkProgress {
     path: Path,
     /// The number of steps of the script that were taken or skipped.
     script_steps: usize,
-    /// The current state, and the one before it. Their variables (*slots*) are packed into 64-bit words.
+    /// The current state, and the one before it.
     words: Vec<u64>,
     previous_words: Vec<u64>,
     /// A hash of the current state that does not depend on the layout. When a slot changes, the hashes of
@@ -98,12 +89,10 @@ struct WalkProgress {
     /// Whether the walk has reached a state without enabled steps.
     is_terminal: bool,
     /// Whether the walk has repeated a state, or could have stayed in one, where a liveness property still
-    /// waits for its *goal*. It may then be a *lasso*: a run that repeats its end forever.
+    /// waits for its goal.
     may_be_lasso: bool,
-    /// Computes the *features* of each step: hashes of the methods taken so far, and of the step's changes.
     extractor: FeatureExtractor,
-    /// The features that no earlier batch of walks has seen. They mark rare events, so later walks use the
-    /// paths to them as scripts, as in coverage-guided fuzzing.
+    /// The features of its steps that are not in the corpus.
     features: Vec<NewFeature>,
 }
 
@@ -120,7 +109,6 @@ pub struct Walker<'a> {
 }
 
 impl Task for Walker<'_> {
-    /// A walk stores no states, so it needs each successor in full, and not as a reference into a store.
     const NEEDS_WORDS: bool = true;
 
     fn advance(&mut self, context: &Context, expander: &mut Expander) {
@@ -219,8 +207,7 @@ impl<'a> Walker<'a> {
         self.progress.path.steps.len() >= self.plan.length
     }
 
-    /// Returns whether to evaluate the steps from the current state. A *guided* walk, which looks for bugs,
-    /// does so even in its last state, to see whether it is stuck. Other walks only serve to fill the trees.
+    /// A guided walk evaluates the steps even in its last state, to see whether it is stuck.
     fn needs_steps(&self) -> bool {
         self.walks.is_guided || !self.is_at_length_limit()
     }
@@ -228,8 +215,7 @@ impl<'a> Walker<'a> {
     fn check_state(&mut self, context: &Context, expander: &mut Expander) -> Result<Stage, Blocked> {
         self.evaluate_state(context, expander)?;
         self.record_satisfied(expander);
-        // The properties come before the bounds, so a violation counts even in a state beyond a bound. An
-        // initial state must also map to an initial state of the abstract model, if there is a refinement.
+        // The properties come before the bounds, so a violation counts even in a state beyond a bound.
         let mut finding = violations::check_properties(context, expander, NOT_STORED);
         if finding.is_none() && self.progress.path.steps.is_empty() {
             finding = violations::check_initial_state(context, expander, NOT_STORED);
@@ -295,8 +281,7 @@ impl<'a> Walker<'a> {
         progress.fingerprint ^= changes;
         let is_repeated = !progress.visited.insert(progress.fingerprint);
         if is_repeated {
-            // The scheduler prefers steps by random priorities that last for many steps. With the same
-            // priorities, the walk would probably go round the same cycle again.
+            // With the same priorities, the walk would probably go round the same cycle again.
             progress.scheduler.iter_mut().for_each(Scheduler::change_priorities);
         } else if let Some(step) = progress.path.steps.last() {
             let method = snapshot.rules.descriptions.signature(step.tree).method;
@@ -379,7 +364,6 @@ impl<'a> Walker<'a> {
     ) -> Result<Stage, Blocked> {
         let snapshot = context.snapshot;
         let target = apply(snapshot, expander, step, &mut self.queries)?;
-        // With a refinement, `from` is the state of the abstract model before the step.
         let from = context.refinement.map(|refinement| refinement.abstract_state(snapshot, expander));
         let checked = violations::check_step(
             context,
@@ -417,10 +401,9 @@ impl<'a> Walker<'a> {
 
 /// Returns the enabled step that is most like `wanted`, if any has the same method and nodes.
 ///
-/// Removing a step from a script often changes later messages, whose deliveries are then other trees.
-/// For example, the delivery of `Vote(term=2)` from s1 to s2 may have to stand in for that of `Vote(term=3)`.
-/// Both have the same *signature*: the method and the nodes. Among such steps, the same tree is preferred,
-/// then the same writes, and then the same branch.
+/// Removing a step from a script often changes later messages, whose deliveries are then other trees. For
+/// example, the delivery of `Vote(term=2)` from s1 to s2 may have to stand in for that of `Vote(term=3)`.
+/// Among such steps, the same tree is preferred, then the same writes, and then the same branch.
 fn find_similar_step(trees: &TreeDescriptions, expander: &Expander, wanted: WalkStep) -> Option<WalkStep> {
     let similarity = |step: WalkStep| {
         (step.tree == wanted.tree, step.outcome == wanted.outcome, step.branch == wanted.branch)

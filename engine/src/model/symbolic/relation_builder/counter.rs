@@ -1,12 +1,10 @@
 //! Evaluates an observation of a set one slot at a time, with a running count.
 //!
-//! A set is encoded by a *group* of slots (variables), each of which is a *member* unless it holds 0. For the
-//! constraint "the size is 2" and the values [1, 0, 1], the count starts at 2, becomes 1 and then 0, and so
-//! meets the constraint.
+//! For the constraint "the size is 2" and the values [1, 0, 1], the count starts at 2, becomes 1 and then 0,
+//! and so meets the constraint.
 
 use super::ValueConstraint;
 
-/// An observation of a whole group, evaluated by carrying a running count from slot to slot.
 pub struct GroupCounter {
     pub kind: CounterKind,
     pub constraint: ValueConstraint,

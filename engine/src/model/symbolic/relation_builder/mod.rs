@@ -1,17 +1,17 @@
 //! Translates one footprint to a relation, with one `Line` for each slot that it reads or writes.
 //!
-//! A *footprint* lists what a run of a method observed, in the order of its code, and then its effects. A
-//! *relation* must instead be a chain of *lines* in the variable order of the decision diagrams. So the
-//! builder collects the constraints of each slot, and then chains them. With x before y:
+//! A footprint lists its observations in the order of the method's code, whereas a relation must be in the
+//! variable order. So the builder collects the constraints of each slot, and then chains them. With x before
+//! y:
 //!
 //! ```text
 //! footprint   saw y = 1, saw x = 0, wrote y := 2
 //! relation    x: admits 0  ->  y: admits 1, writes 2  ->  IDENTITY
 //! ```
 //!
-//! An observation of a set constrains several slots together. A set is encoded by a *group* of slots, each of
-//! which is a *member* unless it holds 0. For such an observation a *counter* runs along the chain, and each
-//! slot gets one line for each count that can reach it. For "exactly one of a and b is a member":
+//! An observation of a set constrains several slots together, each of which is a member unless it holds 0.
+//! For such an observation a counter runs along the chain, and each slot gets one line for each count that
+//! can reach it. For "exactly one of a and b is a member":
 //!
 //! ```text
 //! a, with 1 needed:   if a is 0, go to "b, with 1 needed"; otherwise to "b, with 0 needed"
@@ -19,8 +19,8 @@
 //! b, with 0 needed:   admits 0
 //! ```
 //!
-//! A *slot* is one variable of the state, and a *guard* is a condition on its value. `IDENTITY` ends a chain
-//! and admits the state; `EMPTY_RELATION` admits none.
+//! * `counter`: those counters.
+//! * `pairs`: relations on pairs of states, for refinement checking.
 
 mod counter;
 mod pairs;
@@ -178,12 +178,7 @@ impl<'r> RelationBuilder<'r> {
         self.counters.push(counter);
     }
 
-    /// Adds the effects of an *outcome*, which is the end of a footprint: its writes, and its *blind
-    /// updates*.
-    ///
-    /// A blind update, such as `x += 1`, maps a slot's old value to a new one by a table. Python fills that
-    /// table on demand, so the update may still be *undefined* for some old values. The effect includes the
-    /// number of entries, so that a table that has grown gives a new line.
+    /// Adds the writes and the blind updates of an outcome.
     pub fn add_effects(&mut self, outcome: u32) {
         let outcome = &self.rules.outcomes[outcome as usize];
         for &(slot, value) in &outcome.writes {
@@ -201,12 +196,10 @@ impl<'r> RelationBuilder<'r> {
         self.part_mut(slot).abstract_write = Some(value);
     }
 
-    /// Builds the relation without the effects.
     pub fn build_guard(&self, relations: &mut Relations) -> Relation {
         self.build_relation(relations, false)
     }
 
-    /// Builds the relation with the effects.
     pub fn build_transition(&self, relations: &mut Relations) -> Relation {
         self.build_relation(relations, true)
     }
@@ -331,7 +324,6 @@ impl<'r> RelationBuilder<'r> {
         Some(updated)
     }
 
-    /// Builds the line of one slot.
     fn build_line(
         &self,
         relations: &mut Relations,
@@ -341,7 +333,6 @@ impl<'r> RelationBuilder<'r> {
     ) -> Relation {
         let effects = if with_effects { part.effects.clone() } else { Vec::new() };
         let next = match part.abstract_write {
-            // `Listed` has rows of (old value, new value, next line).
             Some(value) => Continuation::Listed(vec![(0, value, zero)]),
             None if zero == other => Continuation::Always(zero),
             None => Continuation::Depends { zero, other },

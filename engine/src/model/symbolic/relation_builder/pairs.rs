@@ -1,15 +1,13 @@
-//! Translates one run of an abstract model's step to a test on pairs of states, for refinement checking.
+//! Translates one footprint of an abstract model's step to a test on pairs of states, for refinement
+//! checking.
 //!
-//! In a *pair*, each slot (variable) of the abstract model is followed by a copy for its value after a step.
-//! The test is a *relation*: a chain of *lines*, each of which admits some values of one slot. For `x += 1`:
+//! In a pair, each slot of the abstract model is followed by a copy for its value after a step. For `x += 1`,
+//! the test is:
 //!
 //! ```text
 //! x is 0  ->  the copy is 1
 //! x is 1  ->  the copy is 2
 //! ```
-//!
-//! The run is called a *footprint*. A *blind update*, such as that increment, takes its new value from a
-//! table that Python fills on demand.
 
 use std::collections::BTreeSet;
 
