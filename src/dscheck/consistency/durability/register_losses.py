@@ -67,7 +67,7 @@ class RegisterLosses:
             _identify(read.value) == _identify(required[0].value) for read in reads
         ):
             return None  # the usual case, and much faster
-        sources = self._find_sources(cell)
+        sources = self._find_sources(cell, _group_writers(cell))
         for write, proof in self._iter_newest(cell, required):
             stale = [
                 read for read in reads if self._is_replaced(read, sources, write, proof, includes_unproven)
@@ -133,15 +133,12 @@ class RegisterLosses:
                 yield write, read.row
                 return
 
-    def _find_sources(self, cell: Cell) -> dict[Hashable, _Source]:
+    def _find_sources(self, cell: Cell, writers: Mapping[Hashable, list[int]]) -> dict[Hashable, _Source]:
         """Return, for each value, its *source*: the last to end of the writes that may have stored it.
 
         If even that write had taken effect before some call began, then all writes of the value had. The
         result is empty if the value of some write is unknown, so that no loss is then reported for the cell.
         """
-        writers = defaultdict(list)
-        for write in cell.writes:
-            writers[_identify(write.value)].append(write.row)
         if _identify(UNSEEN) in writers:  # it may have stored any value
             return {}
         initial, sources = _identify(cell.initial), {}
@@ -255,11 +252,11 @@ class RegisterLosses:
     def _iter_sourced(self, cell: Cell) -> Iterator[_Sourced]:
         """Yield the acknowledged writes and the reads. A read sees no write that began after it ended."""
         invoked, returned = self._timeline.invoked, self._timeline.returned
-        sources, writers = self._find_sources(cell), defaultdict(list)
+        writers = _group_writers(cell)
+        sources = self._find_sources(cell, writers)
         if not sources:
             return
         for write in cell.writes:
-            writers[_identify(write.value)].append(write.row)
             if returned[write.row] != NEVER:
                 yield _Sourced(write.row, invoked[write.row], _Source(returned[write.row], write.row))
         # At index i, the last to end of the first i writes of a value.
@@ -274,6 +271,13 @@ class RegisterLosses:
             if count or is_initial:
                 source = min(latest[value][count], sources[value]) if count else _INITIAL
                 yield _Sourced(read.row, -1 if is_initial else invoked[rows[0]], source)
+
+
+def _group_writers(cell: Cell) -> dict[Hashable, list[int]]:
+    writers = defaultdict(list)
+    for write in cell.writes:
+        writers[_identify(write.value)].append(write.row)
+    return writers
 
 
 def _identify(value: object) -> Hashable:
