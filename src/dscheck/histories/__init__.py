@@ -26,7 +26,8 @@
     partitioning         splits a history that does not fit in memory
     statistics/          measures throughput and latency
 
-Terms (account and verdict are defined in `dscheck.common`):
+A function's declaration, or meaning, is a `Function` of `dscheck.specifications`. Account and verdict are
+defined in `dscheck.common`. Other terms:
 
 - A *history row* is one operation, or its index in the columns of a `History`. A transaction is one row;
   identifiers call its micro-operations steps. A row of an input file is a table row.
