@@ -1,5 +1,4 @@
-//! Checks the levels up to causal consistency on histories with *ambiguous reads*: reads of a value that
-//! several transactions wrote to the key.
+//! Checks the levels up to causal consistency on histories with ambiguous reads.
 //!
 //! ```text
 //! T1: w(x, 1), w(y, 1)
@@ -13,12 +12,6 @@
 //! `is_violated` chooses a writer for each ambiguous read, and checks the result with `weak`. Each cycle
 //! becomes a clause, here "T3 did not read x from T2", and a SAT solver makes the next choice. The level is
 //! violated if no choice is left. `prove` then builds the explanation.
-//!
-//! The *base order* is what a level must respect besides reads: nothing, session order, or also real time.
-//! Causal consistency always includes session order. `Facts` is the history without its values: it has the
-//! writer of each read, or the candidates if the read is ambiguous. Transaction 0 wrote the initial values.
-//! A cycle is a list of `CommitEdge`s, called `steps`, each of which says why one transaction must commit
-//! before another.
 
 use super::cdcl::{CdclSolver, literal_of};
 use super::excluded_writers::ExcludedWriters;
@@ -32,11 +25,10 @@ use crate::util::hashing::FastMap;
 
 /// The search for a choice of writers without a cycle.
 ///
-/// An ambiguous read is given by its index in `narrowed.facts.ambiguous_reads`, which is sorted by reader. A
-/// *variable* of the SAT solver means "this read has this writer". A read gets variables only once it occurs
-/// in a cycle, and keeps its first choice until then.
+/// An ambiguous read is given by its index in `narrowed.facts.ambiguous_reads`. A variable of the SAT solver
+/// means "this read has this writer". A read gets variables only once it occurs in a cycle, and keeps its
+/// first choice until then.
 struct WriterSearch<'a> {
-    /// The history, with the writers that each ambiguous read may still have.
     narrowed: &'a NarrowedFacts,
     sat: CdclSolver,
     /// The (ambiguous read, writer) of each variable.
@@ -53,7 +45,6 @@ pub struct WeakProof {
     /// Cases that cover all choices. Each has the writers that it assumes for some reads, and the cycle that
     /// follows. Empty if the budget ran out or there are too many.
     pub cases: Vec<WriterCase<Vec<CommitEdge>>>,
-    /// Transactions that violate the level on their own.
     pub core: Vec<u32>,
     /// Whether every transaction of the core is needed.
     pub is_minimal: bool,
@@ -62,7 +53,6 @@ pub struct WeakProof {
 }
 
 impl WeakProof {
-    /// Wraps the single cycle of a history without ambiguous reads.
     pub fn from_witness((steps, is_minimal): weak::WeakWitness) -> WeakProof {
         let core = weak::cycle_transactions(&steps);
         WeakProof { cases: vec![(Vec::new(), steps)], core, is_minimal, excluded_writers: Vec::new() }
@@ -80,7 +70,7 @@ pub fn is_violated(
     budget: &Budget,
 ) -> Result<bool, StopReason> {
     let base = if level == WeakLevel::Causal { base.with_sessions() } else { base };
-    // Drop the candidates that the level rules out in any case. `None` means that some read has none left.
+    // `None` means that some read has no candidate left.
     let Some(narrowed) = narrow_candidates(facts, level, base, budget)? else { return Ok(true) };
     let (prefix_verdict, _) =
         polygraph::check(facts, polygraph::StrongLevel::Prefix, base.with_sessions(), budget);
@@ -119,7 +109,6 @@ pub fn prove(facts: &Facts, level: WeakLevel, base: BaseOrder, budget: &Budget) 
     let result = split_by_writer(&reduced.facts, &|facts: &Facts| {
         Ok(weak::find_disjoint_cycles(facts, level, base, budget)?.into_iter().min_by_key(Vec::len))
     });
-    // The core's transactions were renumbered, so the cases are translated back to the history's ids.
     let mut cases = result.ok().flatten().unwrap_or_default();
     for (sources, steps) in &mut cases {
         sources.iter_mut().for_each(|read| read.renumber(&reduced.original_ids));
@@ -127,7 +116,6 @@ pub fn prove(facts: &Facts, level: WeakLevel, base: BaseOrder, budget: &Budget) 
     }
     WeakProof {
         cases,
-        // The first id is that of the initial transaction.
         core: reduced.original_ids[1..].to_vec(),
         is_minimal: reduced.is_minimal,
         excluded_writers: reduced.excluded_writers,
@@ -210,8 +198,7 @@ impl WriterSearch<'_> {
 fn collect_reads(steps: &[CommitEdge]) -> Vec<(u32, u32, u32)> {
     let read_of = |step: &CommitEdge| match step.reason {
         EdgeReason::ReadsFrom { key } => Some((step.target, key, step.source)),
-        // The reader read the key from the target, although the source's write was visible to it. The edges
-        // of `visibility_path` show why it was visible, and may rest on further reads.
+        // The edges of `visibility_path` may rest on further reads.
         EdgeReason::Overwritten { reader, key } => Some((reader, key, step.target)),
         _ => None,
     };

@@ -1,8 +1,7 @@
 //! Adds the rw dependencies (anti-dependencies) from the readers of one version to its later writers.
 //!
-//! Every reader precedes every writer other than itself. For 10 readers and 10 writers, that is 100 edges. So
-//! they go through a *hub*, an auxiliary node, which needs 20. An RW edge into it and a HUB edge out of it
-//! together count as one rw dependency.
+//! Every reader precedes every writer other than itself. For 10 readers and 10 writers, that is 100 edges, or
+//! 20 through a hub.
 //!
 //! A transaction on both sides of a hub would get a false cycle with itself. So those that both read and
 //! wrote are handled apart.
@@ -32,7 +31,6 @@ pub fn add_anti_dependencies(key: u32, readers: &[u32], writers: &[u32], inferen
     }
 }
 
-/// Adds an rw dependency from every reader to every writer. If those are many, they go through a hub.
 fn add_all_pairs(key: u32, readers: &[u32], writers: &[u32], inference: &mut Inference) {
     if readers.len().saturating_mul(writers.len()) <= 2 * (readers.len() + writers.len()) {
         for &reader in readers {

@@ -22,7 +22,6 @@ const NONE: u32 = u32::MAX;
 /// After each conflict, the weight of all earlier ones shrinks by this factor (VSIDS).
 const ACTIVITY_DECAY: f64 = 0.95;
 
-/// Returns the literal which states that `variable` has this value.
 pub fn literal_of(variable: u32, value: bool) -> u32 {
     2 * variable + u32::from(!value)
 }
@@ -31,7 +30,6 @@ pub fn variable_of(literal: u32) -> usize {
     literal as usize / 2
 }
 
-/// A clause database with a partial assignment.
 pub struct CdclSolver {
     /// The first two literals of each clause are the watched ones.
     clauses: Vec<Vec<u32>>,
@@ -39,7 +37,6 @@ pub struct CdclSolver {
     watches: Vec<Vec<u32>>,
     /// Per variable: the lowest bit of its true literal (0 for true, 1 for false), or `UNASSIGNED`.
     value: Vec<u8>,
-    /// Per assigned variable: its decision level.
     level: Vec<u32>,
     /// Per assigned variable: the clause that implied it, or `NONE`.
     reason: Vec<u32>,
@@ -104,7 +101,6 @@ impl CdclSolver {
         variable
     }
 
-    /// Makes a variable available to `pick_branch_variable`.
     fn enqueue(&mut self, variable: u32) {
         let index = variable as usize;
         self.heap.push((self.activity[index].to_bits(), Reverse((self.rank[index], variable))));
@@ -122,7 +118,6 @@ impl CdclSolver {
         self.value[variable_of(literal)] == (literal & 1) as u8 ^ 1
     }
 
-    /// Returns the unassigned variable with the highest activity.
     pub fn pick_branch_variable(&mut self) -> Option<u32> {
         while let Some((_, Reverse((_, variable)))) = self.heap.pop() {
             if self.value[variable as usize] == UNASSIGNED {
@@ -132,7 +127,6 @@ impl CdclSolver {
         None
     }
 
-    /// Assigns a literal at a new decision level.
     pub fn decide(&mut self, literal: u32) {
         self.level_starts.push(self.trail.len());
         self.assign(literal, NONE);
@@ -317,7 +311,6 @@ impl CdclSolver {
         self.activity[variable] += self.activity_increment;
     }
 
-    /// Scales all activities down, so that they do not overflow.
     fn rescale_activities(&mut self) {
         self.activity.iter_mut().for_each(|activity| *activity *= 1e-100);
         self.activity_increment *= 1e-100;
@@ -330,7 +323,6 @@ impl CdclSolver {
         std::mem::replace(&mut self.min_trail_length, usize::MAX).min(self.trail.len())
     }
 
-    /// Undoes all decision levels above `level`.
     pub fn backtrack_to(&mut self, level: usize) {
         if let Some(&begin) = self.level_starts.get(level) {
             for index in begin..self.trail.len() {

@@ -9,10 +9,6 @@
 //! (an rw edge). `find_cycle` returns this cycle for the class G-single, which has exactly one rw edge.
 //! `find_stale_read` returns it too, as a violation of read atomic.
 //!
-//! Python builds one `DependencyChecker` from an `Inference`, and queries it for each anomaly. The inference
-//! has the `facts` (each transaction's reads and writes, and each key's order of versions) and the
-//! `dependencies` (the ww, wr and rw edges, together `DATA`). Transaction 0 stands for the initial state.
-//!
 //! Every cycle lies within a strongly connected component, so only those components are kept. A correct
 //! history usually has none.
 
@@ -24,7 +20,6 @@ use super::stale_reads::{self, VersionRanks, Visibility};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::Components;
 
-/// Inferred dependencies, with the cyclic part of their graph.
 pub struct DependencyChecker {
     pub inference: Inference,
     /// The non-trivial strongly connected components, including session and real-time edges.
@@ -37,12 +32,9 @@ pub struct DependencyChecker {
 
 impl DependencyChecker {
     pub fn new(inference: Inference, budget: &Budget) -> Result<DependencyChecker, StopReason> {
-        // Hubs are auxiliary nodes, through which many readers reach many writers with few edges.
         let graph =
             DependencyGraph::new(&inference.facts, &inference.dependencies, inference.hub_count as usize);
-        // Each kind of edge is one bit of a byte.
         let edge_counts = (0..8).map(|bit| (1 << bit, graph.count_edges(1 << bit))).collect();
-        // The view has the edges in `mask`. A `gate` would restrict which kinds may follow each other.
         let view = MaskedGraph { graph: &graph, mask: DATA | SESSION | REAL_TIME, gate: None };
         let (cyclic_graph, original_ids) =
             graph.restrict_to_components(&Components::find(&view, budget)?.component_of);
@@ -77,8 +69,7 @@ impl DependencyChecker {
         budget: &Budget,
     ) -> Result<Option<Cycle>, StopReason> {
         let facts = &self.inference.facts;
-        // A version's rank is its position in its key's order. A read is stale if its version has a lower
-        // rank than a write that it had to see. The cycle then has two steps, except under `Transitive`.
+        // A stale read gives a cycle of two edges, except under `Transitive`.
         let ranks = VersionRanks::new(facts, &self.inference.is_partially_ordered);
         let two_steps = match (orders, visibility) {
             (OrderEdges::None, Visibility::EarlierReads | Visibility::Direct) => {
@@ -100,9 +91,7 @@ impl DependencyChecker {
                 return Ok(steps.map(|steps| Cycle { steps, is_shortest: false, start_count: 1 }));
             }
         };
-        // No cycle is shorter than two steps. `label_predicate_steps` marks the rw edges that come from a
-        // read by a predicate. `start_count` is the number of places found where such a cycle may start;
-        // these searches report only one.
+        // No cycle has fewer than two edges.
         Ok(two_steps.map(|steps| Cycle {
             steps: self.inference.label_predicate_steps(&steps),
             is_shortest: true,
@@ -124,7 +113,6 @@ impl DependencyChecker {
         }))
     }
 
-    /// Converts steps of `cyclic_graph` to the ids of the full graph.
     fn restore_ids(&self, steps: Vec<CycleStep>) -> Vec<CycleStep> {
         let original_id = |node: u32| self.original_ids[node as usize];
         steps

@@ -1,9 +1,7 @@
 //! Classes of dependency cycles (Adya's G0, G1c, G2, ...), each recognised by a finite automaton over the
 //! kinds of its edges.
 //!
-//! An edge from T1 to T2 is *ww* if T2 overwrote T1's write, and *wr* if T2 read it. It is *rw*, an
-//! *anti-dependency*, if T2 overwrote what T1 read: a key (an *item* anti-dependency), or the matches of a
-//! predicate. Each isolation level forbids certain patterns of these:
+//! Each isolation level forbids certain patterns:
 //!
 //! ```text
 //! T1 -ww-> T2 -ww-> T1    G0
@@ -12,14 +10,9 @@
 //! T1 -rw-> T2 -rw-> T1    G2-item, such as write skew
 //! ```
 //!
-//! The search in `cycles` begins a walk in `initial_state`, calls `step` for each edge, and calls `accepts`
-//! when the walk is closed. For G-single, for example, the state counts the rw edges, `step` refuses a second
-//! one, and `accepts` requires one.
-//!
-//! An edge's *kind* is one bit, such as `WW`, so a set of kinds is a mask. `RW` is an item anti-dependency,
-//! `PREDICATE` a predicate one, and `DATA` is all ww, wr and rw kinds. `SESSION` and `REAL_TIME` are the
-//! *order edges*. A *hub* is an auxiliary node that replaces the edges from many transactions to many others:
-//! the edge into it has the real kind, and the edge out of it has the kind `HUB`.
+//! A walk begins in `initial_state`, takes a `step` for each edge, and is tested by `accepts` when it is
+//! closed. For G-single, for example, the state counts the rw edges, `step` refuses a second one, and
+//! `accepts` requires one.
 
 use super::graph::{DATA, HUB, INFERRED_WW, PREDICATE, REAL_TIME, RW, SESSION, WR, WW};
 
@@ -28,8 +21,7 @@ use super::graph::{DATA, HUB, INFERRED_WW, PREDICATE, REAL_TIME, RW, SESSION, WR
 pub enum CycleShape {
     /// Write dependencies only: Adya's G0.
     G0,
-    /// Write and read dependencies, at least one of them `WR` or `INFERRED_WW` (a ww edge that holds only
-    /// from read committed up): G1c other than G0.
+    /// Write and read dependencies, at least one of them `WR` or `INFERRED_WW`: G1c other than G0.
     G1c,
     /// Exactly one anti-dependency: G-single.
     Single,
@@ -46,7 +38,7 @@ pub enum CycleShape {
     Predicate,
 }
 
-/// The order edges that a cycle must contain in addition to data dependencies.
+/// The session or real-time edges that a cycle must contain in addition to data dependencies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum OrderEdges {
     None,
@@ -80,7 +72,6 @@ pub struct CycleClass {
 }
 
 impl CycleClass {
-    /// Returns the edge kinds that may occur in the cycle.
     pub fn edge_mask(self) -> u8 {
         let data = match self.shape {
             CycleShape::G0 => WW,
@@ -97,8 +88,8 @@ impl CycleClass {
         if self.orders == OrderEdges::Sessions { SESSION } else { 0 }
     }
 
-    /// Returns the class's *gate*, if it has one: the kinds of edge that may come directly before an
-    /// anti-dependency. Before it walks, the search uses this to exclude the nodes that lie on no such cycle.
+    /// Returns the kinds of edge that may come directly before an anti-dependency, if the class restricts
+    /// them.
     pub fn gate(self) -> Option<u8> {
         match self.shape {
             CycleShape::NonAdjacent => Some(WW | INFERRED_WW | WR | self.order_mask()),
@@ -127,7 +118,7 @@ impl CycleClass {
 
     /// Returns the state after an edge, or `None` if the class does not allow that edge.
     pub fn step(self, state: AutomatonState, kind: u8) -> Option<AutomatonState> {
-        // An edge out of a hub, an auxiliary node, only continues the edge into it.
+        // An edge out of a hub only continues the edge into it.
         if kind & HUB != 0 {
             return Some(state);
         }
@@ -144,7 +135,6 @@ impl CycleClass {
         match self.shape {
             CycleShape::G0 => {}
             CycleShape::G1c => next |= if kind & (WR | INFERRED_WW) != 0 { HAS_REQUIRED_EDGE } else { 0 },
-            // The first anti-dependency sets the count to 1. At a second one, `?` returns `None`.
             CycleShape::Single if is_anti => next = (state & ANTI_COUNT == 0).then_some(next | 1)?,
             CycleShape::Single => {}
             CycleShape::NonAdjacent if is_anti && follows_anti => return None,

@@ -1,7 +1,6 @@
 //! Finds a shortest cycle of a class in the dependency graph of transactions.
 //!
-//! A *class* is a pattern of edge kinds, given as an automaton. For example, G-single has exactly one rw
-//! edge:
+//! For example, G-single has exactly one rw edge:
 //!
 //! ```text
 //! T1 -rw-> T2 -wr-> T3 -ww-> T1    in the class
@@ -18,17 +17,8 @@
 //! If the budget runs out in stage 2, the result is still a cycle of the class, but perhaps not a shortest
 //! one.
 //!
-//! * An edge from T1 to T2 is *ww* if T2 overwrote T1's write, *wr* if T2 read it, and *rw* if T2 overwrote
-//!   what T1 read. `INFERRED_WW` is a ww edge that was deduced rather than observed. A `SESSION` edge leads
-//!   to a later transaction of the same client. Each kind is one bit of a mask.
-//! * A *real-time edge* leads to a transaction that was invoked after its source completed. A class with real
-//!   time has exactly one, which is not searched for but added to close the cycle.
-//! * A *hub* is an auxiliary node that stands for many edges, so a path through hubs counts as one step.
-//! * A *walk* is a path that may repeat nodes. It is *simple* if it repeats no transaction.
-//!
-//! The automaton starts in `class.initial_state()`. `class.step` gives its state after an edge, or `None` if
-//! the class forbids that edge. `class.accepts` tests a closed walk. In a cycle the last edge precedes the
-//! first, so `accepts` also gets the kind of the first edge, or 0 if a real-time edge lies between them.
+//! A class with real time has exactly one real-time edge, which is not searched for but added to close the
+//! cycle.
 
 use super::cycle_classes::{AutomatonState, CycleClass, CycleShape, OrderEdges, STATE_COUNT};
 use super::graph::{
@@ -39,7 +29,7 @@ use super::real_time::EarliestCompletions;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::components::{Components, FilteredGraph};
 
-/// A cycle; each step starts where the previous one ends.
+/// Each edge starts where the previous one ends.
 #[derive(Clone, Debug)]
 pub struct Cycle {
     pub steps: Vec<CycleStep>,
@@ -57,7 +47,6 @@ const SIMPLE_CYCLE_ROUNDS: usize = 4;
 /// The greatest length of a cycle in each round of iterative deepening.
 const DEPTH_LIMITS: [u32; 10] = [2, 3, 4, 6, 9, 14, 24, 48, 128, u32::MAX];
 
-/// Returns a shortest cycle of the class, if there is one.
 pub fn find_shortest_cycle(
     graph: &DependencyGraph,
     class: CycleClass,
@@ -65,21 +54,16 @@ pub fn find_shortest_cycle(
 ) -> Result<Option<Cycle>, StopReason> {
     let mut search = CycleSearch::new(graph, class);
     if class.orders == OrderEdges::RealTime {
-        // For each state of the product, `earliest` has the earliest completion among the transactions at
-        // which an accepted walk from there can end. A transaction is a start if that completion precedes its
-        // own invocation. Transaction 0 only stands for the initial values.
+        // Transaction 0 has no invocation, so it is no start.
         let earliest = EarliestCompletions::compute(graph, class, budget)?;
         let starts: Vec<u32> =
             (1..graph.transaction_count as u32).filter(|&txn| earliest.starts_cycle(graph, txn)).collect();
         return Ok(search.find_real_time_cycle(&starts, &earliest, budget));
     }
-    // The view has the kinds of edge that the class allows. Some classes allow an rw edge only directly after
-    // certain kinds, their *gate*. The view then has two states for each node, by whether the last edge was
-    // of such a kind. Every cycle of the class lies within one component of the view.
     let view = MaskedGraph { graph, mask: class.edge_mask(), gate: class.gate() };
     let components = Components::find(&view, budget)?;
-    // Every cycle of the class has an edge of a kind in `start_edge_mask`. Collect the (source, edge) of
-    // those within a component. The nodes on no cycle all have the component number 0.
+    // The (source, edge) of the start edges within a component, since every cycle lies within one. The nodes
+    // on no cycle all have the component number 0.
     let mut starts: Vec<(u32, u32)> = Vec::new();
     for state in 0..view.len() as u32 {
         let (node, component) = (view.node(state), components.component_of[state as usize]);
@@ -104,8 +88,8 @@ pub fn find_shortest_cycle(
             .filter_cycle_edges(&starts, budget)?;
     }
     if class.shape == CycleShape::NonAdjacent {
-        // This shape has several rw edges, none directly after another. Any closed walk of that shape proves
-        // the violation, but a simple cycle is easier to read, so try a short one first.
+        // Any closed walk of this shape proves the violation, but a simple cycle is easier to read, so try a
+        // short one first.
         search.simple_only = true;
         let cycle = search.find_through_edges(&starts, &DEPTH_LIMITS[..SIMPLE_CYCLE_ROUNDS], budget);
         search.simple_only = false;
@@ -131,7 +115,6 @@ struct CycleSearch<'a> {
     simple_only: bool,
 }
 
-/// A state of the product that the BFS has reached.
 #[derive(Clone, Copy)]
 struct QueueEntry {
     node: u32,
@@ -184,7 +167,7 @@ impl<'a> CycleSearch<'a> {
                 |target: u32| !graph.is_hub(target) && graph.returned[target as usize] < invoked;
             let is_goal = |state, target| precedes_start(target) && class.accepts(state, 0);
             let can_reach_goal = |state, target| earliest.get(target, state) < invoked;
-            // The closing real-time edge takes one step of `max_length`.
+            // The closing real-time edge counts towards `max_length`.
             let end = search.run_bfs(node, None, max_length - 1, budget, is_goal, can_reach_goal)?;
             Ok(end.map(|end| {
                 let mut steps = search.build_steps(end);
@@ -198,9 +181,9 @@ impl<'a> CycleSearch<'a> {
     /// Returns the shortest cycle that `walk` finds from any start, trying each depth limit in turn. `walk`
     /// takes a start and the greatest length, and fails if the budget runs out.
     ///
-    /// Suppose that the limits up to 4 find nothing, and at the limit 6 one start gives a cycle of 6 steps.
-    /// The remaining starts are then searched only up to 5 steps. No start has a shorter cycle than the best
-    /// of that round, so the higher limits are skipped. A cycle has at least 2 steps.
+    /// Suppose that the limits up to 4 find nothing, and at the limit 6 one start gives a cycle of 6 edges.
+    /// The remaining starts are then searched only up to 5 edges. No start has a shorter cycle than the best
+    /// of that round, so the higher limits are skipped. A cycle has at least 2 edges.
     fn deepen<T: Copy>(
         &mut self,
         starts: &[T],
@@ -240,9 +223,8 @@ impl<'a> CycleSearch<'a> {
         best.map(|steps| Cycle { steps, is_shortest, start_count })
     }
 
-    /// Finds a walk of at most `max_length` steps to a goal, and returns the queue index of its last entry.
-    /// The walk begins with `first_edge`, if that is given, and avoids the states for which `can_reach_goal`
-    /// is false.
+    /// Finds a walk of at most `max_length` edges to a goal, and returns the queue index of its last entry.
+    /// The walk begins with `first_edge`, if that is given.
     fn run_bfs(
         &mut self,
         start: u32,
@@ -263,7 +245,7 @@ impl<'a> CycleSearch<'a> {
         // The queue entries at the current depth.
         let mut level = 0..1;
         for depth in 0..max_length {
-            // A path through hubs counts as one step, so a hub is expanded at the depth that reaches it.
+            // A path through hubs counts as one edge, so a hub is expanded at the depth that reaches it.
             let mut hubs: Vec<u32> = Vec::new();
             for entry in level.clone() {
                 let forced_edge = first_edge.filter(|_| depth == 0);
@@ -319,7 +301,7 @@ impl<'a> CycleSearch<'a> {
         seen.len() < length
     }
 
-    /// Marks a product state as visited. Returns whether it was new.
+    /// Returns whether the product state was new.
     fn mark_visited(&mut self, node: u32, state: AutomatonState) -> bool {
         let epochs = &mut self.visit_epochs[state as usize];
         if epochs.is_empty() {
@@ -331,7 +313,6 @@ impl<'a> CycleSearch<'a> {
         is_new
     }
 
-    /// Reconstructs the walk to a queue entry.
     fn build_steps(&self, end: u32) -> Vec<CycleStep> {
         let mut edges = Vec::new();
         let mut entry = end;

@@ -1,5 +1,5 @@
-//! Rules out the writers of an ambiguous read that session or real-time order (the *base order*) makes
-//! impossible, and records why, for the report. The *candidates* of a read are the writers of its value.
+//! Rules out the candidates of an ambiguous read that the base order makes impossible, and records why, for
+//! the report.
 //!
 //! ```text
 //! one session:   T1: w(x, 1)   T2: w(x, 2)   T3: r(x) = 1   T4: w(x, 1)
@@ -19,15 +19,13 @@ use super::polygraph::{ReadCandidates, TransactionOrder};
 use super::weak::BaseOrder;
 use crate::util::budget::{Budget, StopReason};
 
-/// Transactions that wrote the value of an ambiguous read, but that session or real-time order rules out as
-/// its writer.
+/// The candidates of one read that are ruled out for the same reason.
 #[derive(Clone, Copy, Debug)]
 pub struct ExcludedWriters {
     pub reader: u32,
     pub key: u32,
     /// The transaction that overwrote them before the read, or the reader itself if they follow the read.
     pub excluded_by: u32,
-    /// Whether the exclusion depends on real-time order.
     pub needs_real_time: bool,
     /// The number of such transactions, not counting the initial one.
     pub count: u32,
@@ -104,7 +102,7 @@ impl<'a> Excluder<'a> {
     }
 
     /// Returns the reader if the candidate follows it, and otherwise the latest visible writer that overwrote
-    /// the candidate. Every writer follows the initial transaction, 0.
+    /// the candidate.
     fn find_reason(&self, writer: u32) -> Option<u32> {
         if self.order.precedes(self.reader, writer) {
             return Some(self.reader);

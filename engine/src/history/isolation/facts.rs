@@ -10,13 +10,8 @@
 //! The facts are that transaction 2 read x from 1 and y from 0, that 1 is the only writer of x, and that the
 //! sessions are `[1]` and `[2]`.
 //!
-//! Transactions have ids from 1 in invocation order. Transaction 0 is the *initial transaction*, which wrote
-//! every key's initial value. A transaction's last write to a key installs a *version*. Aborted transactions
-//! are left out, and so are indeterminate ones (of unknown outcome) whose writes were never read. Keys have
-//! ids from 0.
-//!
-//! A *row* is a transaction's index in the history. A *session* is a sequence of transactions of one client
-//! process. The *version order* of a key is the order in which its versions were installed.
+//! Transactions have ids from 1 in invocation order, and keys from 0. Aborted transactions are left out, and
+//! so are indeterminate ones whose writes were never read.
 
 use crate::util::csr::{Csr, RowOffsets};
 
@@ -38,13 +33,11 @@ pub struct Read {
 }
 
 impl Read {
-    /// Replaces each transaction id `t` by `ids[t]`.
     pub fn renumber(&mut self, ids: &[u32]) {
         (self.reader, self.writer) = (ids[self.reader as usize], ids[self.writer as usize]);
     }
 }
 
-/// A read of a value that several transactions wrote to the key, so that its writer is unknown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AmbiguousRead {
     pub reader: u32,
@@ -55,8 +48,7 @@ pub struct AmbiguousRead {
     pub position: u32,
 }
 
-/// States that one transaction's version of a key precedes another's. `earlier` may be 0, the initial
-/// transaction.
+/// States that one transaction's version of a key precedes another's. `earlier` may be 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct VersionEdge {
     pub key: u32,
@@ -64,12 +56,11 @@ pub struct VersionEdge {
     pub later: u32,
 }
 
-/// The value-free form of a history, on which all isolation levels are checked.
 #[derive(Default, Clone, Debug)]
 pub struct Facts {
     /// The number of transactions, including the initial one.
     pub count: usize,
-    /// Each transaction's row in the history; `u32::MAX` for the initial one.
+    /// Each transaction's history row; `u32::MAX` for the initial one.
     pub row: Vec<u32>,
     /// The transactions of each session, in order. Every transaction except the initial one is in exactly
     /// one.
@@ -94,17 +85,15 @@ pub struct Facts {
     pub writers: Vec<Vec<u32>>,
     /// The known version order, between adjacent versions where possible.
     pub version_order: Vec<VersionEdge>,
-    /// Per transaction: the position of its invocation among all invocations and completions of the history;
-    /// `i64::MIN` for the initial transaction.
+    /// Per transaction: the event position of its invocation; `i64::MIN` for the initial transaction.
     pub invoked: Vec<i64>,
-    /// Completion positions; `i64::MAX` if indeterminate, `i64::MIN` for the initial transaction.
+    /// Likewise for its completion; `i64::MAX` if it is indeterminate.
     pub returned: Vec<i64>,
-    /// Whether the positions reflect real-time order. If not, only sessions are ordered.
+    /// Whether the event positions reflect real-time order. If not, only sessions are ordered.
     pub has_real_time: bool,
 }
 
-/// An index of the keys that each transaction wrote, with one list per transaction, in compressed sparse
-/// rows.
+/// Per transaction: the keys that it wrote.
 pub struct WrittenKeys(Csr<u32>);
 
 impl WrittenKeys {
@@ -115,7 +104,7 @@ impl WrittenKeys {
         WrittenKeys(Csr::from_pairs(facts.count, pairs))
     }
 
-    /// Returns the keys that a transaction wrote, sorted.
+    /// The keys are sorted.
     pub fn keys(&self, writer: u32) -> &[u32] {
         self.0.row(writer)
     }
@@ -128,7 +117,6 @@ impl WrittenKeys {
 }
 
 impl Facts {
-    /// Iterates over the reads of each transaction that has any.
     pub fn reads_by_reader(&self) -> impl Iterator<Item = &[Read]> {
         self.reads.chunk_by(|a, b| a.reader == b.reader)
     }

@@ -2,8 +2,8 @@
 //! edges.
 //!
 //! An edge says that its source must precede its target. Some relations are dense: if 1,000 transactions
-//! complete before 1,000 others are invoked, real time orders a million pairs. So they go through *hubs*,
-//! auxiliary nodes that keep the graph linear in size:
+//! complete before 1,000 others are invoked, real time orders a million pairs. So they go through hubs, which
+//! keep the graph linear in size:
 //!
 //! ```text
 //! T1 -REAL_TIME-+           +-HUB-> T3
@@ -16,11 +16,7 @@
 //! edges from many readers to many writers.
 //!
 //! The nodes are numbered in this order: the transactions, the hubs of rw edges, and those of sessions and
-//! real time. Transaction 0 is an imaginary one that writes the initial values.
-//!
-//! `Facts` has what is known of the transactions: their `count`, the *session* of each process (its
-//! transactions in order), and the positions of their invocations and completions in time. An *indeterminate*
-//! transaction has an unknown outcome. It may commit at any later time, so its completion is `i64::MAX`.
+//! real time.
 
 use std::ops::Range;
 
@@ -73,7 +69,6 @@ pub struct DependencyGraph {
     targets: Vec<u32>,
     kinds: Vec<u8>,
     keys: Vec<u32>,
-    /// Invocation and completion positions, per transaction.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
 }
@@ -100,7 +95,6 @@ impl DependencyGraph {
         )
     }
 
-    /// Groups the edges by their source. The last argument has the times of the transactions.
     fn from_edges(
         edges: &[Dependency],
         node_count: usize,
@@ -177,7 +171,6 @@ impl DependencyGraph {
         self.offsets.row_count()
     }
 
-    /// Returns the ids of a node's outgoing edges.
     pub fn edges(&self, node: u32) -> std::ops::Range<u32> {
         let range = self.offsets.range(node);
         range.start as u32..range.end as u32
@@ -233,11 +226,9 @@ fn add_session_edges(facts: &Facts, edges: &mut Vec<Dependency>, node_count: &mu
             hub = Some(node);
         }
     }
-    // An indeterminate transaction follows the earlier transactions of its process, but need not precede the
-    // later ones. So unless it is the last, it is not in that process's session. Instead, `facts.branches`
-    // pairs it with the transaction before it, and a second chain of hubs leads to it. If U branches off
-    // after T2, it gets a hub g, with the edges T1 -> g, T2 -> g and g -> U. The loop goes backwards, so
-    // that `next_hub` is the nearest such hub at or after each transaction.
+    // A second chain of hubs leads to the indeterminate transactions of `facts.branches`. If U branches off
+    // after T2, it gets a hub g, with the edges T1 -> g, T2 -> g and g -> U. The loop goes backwards, so that
+    // `next_hub` is the nearest such hub at or after each transaction.
     let mut branches_after: std::collections::HashMap<u32, Vec<u32>> = Default::default();
     for &(before, after) in &facts.branches {
         branches_after.entry(before).or_default().push(after);
@@ -289,7 +280,7 @@ fn add_real_time_edges(facts: &Facts, edges: &mut Vec<Dependency>, node_count: &
     }
 }
 
-/// An edge between two transactions. A path through hubs counts as one step.
+/// An edge between two transactions, which may stand for a path through hubs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct CycleStep {
     pub source: u32,
@@ -298,7 +289,7 @@ pub struct CycleStep {
     pub key: u32,
 }
 
-/// Converts (source, target, edge) triples into steps, merging each path through hubs into one step.
+/// Merges each path through hubs into one edge. `edges` has (source, target, edge id) triples.
 pub fn collapse_hubs(graph: &DependencyGraph, edges: &[(u32, u32, u32)]) -> Vec<CycleStep> {
     let mut steps: Vec<CycleStep> = Vec::new();
     for &(source, target, edge) in edges {
@@ -353,7 +344,6 @@ impl FilteredGraph for MaskedGraph<'_> {
 }
 
 impl MaskedGraph<'_> {
-    /// Returns the node of a state.
     pub fn node(&self, state: u32) -> u32 {
         if self.gate.is_some() { state >> 1 } else { state }
     }

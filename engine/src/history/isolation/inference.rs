@@ -1,26 +1,17 @@
-//! `Inference`, what the values of a history show about its transactions. `list_append` and `versions` build
-//! it, and `checker` searches it for cycles.
-//!
-//! It has three main parts:
+//! `Inference`, what the values of a history show about its transactions. It has three main parts:
 //!
 //! * Dependencies. If T2 read what T1 wrote to x, and T3 wrote the next version of x, they are T1 -wr-> T2,
-//!   T1 -ww-> T3 and T2 -rw-> T3. The last is also called an anti-dependency.
+//!   T1 -ww-> T3 and T2 -rw-> T3.
 //! * Anomalies that need no cycle, such as a read of a value that no transaction wrote.
 //! * Coverage: counts of what could not be inferred, so that the report can say what "holds" covers.
 //!
-//! Transaction 0 is the initial transaction, which wrote the initial values. It precedes all others and so is
-//! on no cycle, which is why edges from it are left out.
-//!
-//! Transactions and keys are given by dense ids. A *row* is the index of a transaction in the history, and
-//! differs from its id, because aborted transactions have no id. A *version* is the last write of one
-//! transaction to a key, and a key's *version order* is the order in which its versions were installed.
+//! The initial transaction is on no cycle, so edges from it are left out.
 
 use std::collections::HashSet;
 
 use super::facts::{Facts, Read};
 use super::graph::{CycleStep, Dependency, INFERRED_WW, PREDICATE, RW, WR, WW};
 
-/// The kinds of non-cycle anomaly.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AnomalyKind {
     /// A read of a value written by an aborted transaction (Adya's G1a).
@@ -67,16 +58,15 @@ impl AnomalyKind {
     }
 }
 
-/// A non-cycle anomaly.
 #[derive(Clone, Copy, Debug)]
 pub struct Anomaly {
     pub kind: AnomalyKind,
     pub key: u32,
-    /// The offending element of a list, as the integer code that stands for it; 0 if the kind has none.
+    /// The value code of the offending element of a list; 0 if the kind has none.
     pub element: i64,
     /// The code of the value that was read, or of a second element; 0 if the kind has neither.
     pub value: i64,
-    /// Rows of the history: the reader first, then the writer or the other reader.
+    /// History rows: the reader first, then the writer or the other reader.
     pub rows: [u32; 2],
 }
 
@@ -86,26 +76,20 @@ impl Anomaly {
     }
 }
 
-/// Counts of what the inference could not determine.
 #[derive(Default, Clone, Copy, Debug)]
 pub struct Coverage {
     /// Reads whose writer is unknown.
     pub unknown_reads: u32,
-    /// All keys.
     pub keys: u32,
-    /// Keys whose version order is only partly known.
     pub partially_ordered_keys: u32,
     /// Elements that were written more than once, so that their writer is unknown.
     pub ambiguous_elements: u32,
 }
 
-/// Everything inferred from a history, independent of its data type.
 pub struct Inference {
-    /// The history without its values: which transaction wrote what each read returned, and version orders.
     pub facts: Facts,
     pub dependencies: Vec<Dependency>,
-    /// The number of *hubs* that `dependencies` uses. A hub is an auxiliary node of the graph. If each of n
-    /// readers has an rw edge to each of m writers, n edges into a hub and m out of it replace those n * m.
+    /// The number of hubs that `dependencies` uses.
     pub hub_count: u32,
     pub anomalies: Vec<Anomaly>,
     /// Per key: the transaction whose read shows the version order, as a read of a whole list does.
@@ -117,8 +101,8 @@ pub struct Inference {
     /// The (key, reader) of each read of a key's last observed version. A write that no read saw comes after
     /// that version. So each of these readers gets rw edges to such writers, once those are all known.
     pub last_version_reads: Vec<(u32, u32)>,
-    /// The (row, key) of each *miss*: a predicate read, such as `WHERE value > 5`, that did not return the
-    /// key. A miss counts as a read of the key, but its rw edges have the kind `PREDICATE`, because some
+    /// The (history row, key) of each predicate read, such as `WHERE value > 5`, that did not return the key.
+    /// Such a miss counts as a read of the key, but its rw edges have the kind `PREDICATE`, because some
     /// isolation levels allow cycles through those.
     predicate_misses: HashSet<(u32, u32)>,
 }
@@ -140,8 +124,7 @@ impl Inference {
 
     /// Records a read and its wr dependency. Calls must come sorted by reader, then by program order.
     ///
-    /// `position` is the read's place in the reader's transaction. An immediate repetition of a read adds
-    /// nothing, and is dropped.
+    /// An immediate repetition of a read adds nothing, and is dropped.
     pub fn add_read(&mut self, reader: u32, key: u32, writer: u32, position: u32) {
         let is_same = |last: &Read| (last.reader, last.key, last.writer) == (reader, key, writer);
         if self.facts.reads.last().is_some_and(is_same) {
@@ -192,7 +175,6 @@ impl Inference {
         self.dependencies = dependencies;
     }
 
-    /// Returns the steps (edges) of a cycle, with the predicate anti-dependencies labelled as such.
     pub fn label_predicate_steps(&self, steps: &[CycleStep]) -> Vec<CycleStep> {
         steps
             .iter()
@@ -200,8 +182,6 @@ impl Inference {
             .collect()
     }
 
-    /// Returns `PREDICATE` for an rw edge from a predicate read that did not match the key, and otherwise
-    /// `kind`.
     fn refine_kind(&self, source: u32, kind: u8, key: u32) -> u8 {
         let is_predicate_miss = kind == RW
             && !self.predicate_misses.is_empty()
@@ -213,7 +193,7 @@ impl Inference {
         if is_predicate_miss { PREDICATE } else { kind }
     }
 
-    /// Allocates a hub and returns its node id. The ids of hubs follow those of the transactions.
+    /// Returns the node id of a new hub.
     pub fn new_hub(&mut self) -> u32 {
         self.hub_count += 1;
         self.facts.count as u32 + self.hub_count - 1

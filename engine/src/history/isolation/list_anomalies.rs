@@ -13,8 +13,6 @@
 //!
 //! If an aborted transaction had appended 1 as well, then `[1, 1]` would show both appends. That is an
 //! AbortedRead, and the element becomes *contested*, since either copy may be T1's.
-//!
-//! An anomaly cites a transaction by its *row* in the history.
 
 use super::inference::{Anomaly, AnomalyKind};
 use super::observed_lists::{AppendSource, ListRead, Owners};
@@ -22,7 +20,6 @@ use super::transactions::TransactionHistory;
 use crate::history::reading::APPEND;
 use crate::util::hashing::{FastMap, FastSet};
 
-/// Reports the anomalies of one list. `owners` has the append of each element.
 pub fn check_list(
     history: &TransactionHistory,
     owners: &Owners,
@@ -36,9 +33,9 @@ pub fn check_list(
     // Per transaction: which of its appends to the key must come next.
     let mut next_append_index: FastMap<u32, u32> = FastMap::default();
     let mut seen: FastSet<i64> = FastSet::default();
-    // All elements of the list. The set is built only if an anomaly needs it.
+    // Built only if an anomaly needs it.
     let mut element_set: Option<FastSet<i64>> = None;
-    // The row of the writer of the first aborted element since the last committed one.
+    // The history row of the writer of the first aborted element since the last committed one.
     let mut aborted_row: Option<u32> = None;
     let items = list.items(history);
     // An ambiguous element is skipped below, which would look like a gap in its writer's appends. So the

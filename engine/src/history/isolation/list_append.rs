@@ -8,22 +8,14 @@
 //! T4: r(x) = [1, 2]
 //! ```
 //!
-//! The longest list of a key shows its *version order*, the order of its writes: T1 -ww-> T2. Every other
-//! read must be a prefix of it. A reader follows the writer of its last element, so T1 -wr-> T3 and T2 -wr->
-//! T4. It precedes the writer of the next element, so T3 -rw-> T2. A committed element that appears in no
-//! read follows all observed versions of its key.
+//! The longest list of a key shows its version order: T1 -ww-> T2. Every other read must be a prefix of it. A
+//! reader follows the writer of its last element, so T1 -wr-> T3 and T2 -wr-> T4. It precedes the writer of
+//! the next element, so T3 -rw-> T2. A committed element that appears in no read follows all observed
+//! versions of its key.
 //!
-//! This needs the *owner* of each element, the append that wrote it, so elements should be unique within a
-//! key. A *micro-operation* is one read or append of a transaction.
+//! This needs the append that wrote each element, so elements should be unique within a key.
 //!
-//! Other terms:
-//!
-//! * A transaction is *indeterminate* if its outcome is unknown. `history.unaborted` has these and the
-//!   committed ones, and `history.aborted` has the rest. Each has its own indices, called `txn`.
-//! * The *members* are the transactions that are known to have taken effect. Only they are in the dependency
-//!   graph, with *ids* from 1. Id 0 is the initial transaction, which wrote the empty lists.
-//! * A *row* is a transaction's index in the whole history, by which anomalies name it.
-//! * Elements and lists are integer codes, and `history.items` returns the elements of a list.
+//! Here `txn` is an index into `history.unaborted` or `history.aborted`, not a transaction's id.
 
 use super::facts::{EffectiveTransaction, Facts};
 use super::inference::{Anomaly, AnomalyKind, Inference};
@@ -38,8 +30,6 @@ struct ListRead {
     /// An index into the unaborted transactions.
     reader: u32,
     key: u32,
-    /// The list without the reader's own appends at its end. Before the reader commits, it may see those
-    /// after a version that is no longer the latest, so their position shows nothing.
     list: ListPrefix,
     /// The index of its micro-operation, which gives the order of a transaction's reads.
     position: u32,
@@ -47,7 +37,7 @@ struct ListRead {
     sees_own_appends: bool,
 }
 
-/// Infers the dependencies between transactions, and finds the non-cycle anomalies.
+/// Also finds the anomalies that need no cycle.
 pub fn infer_dependencies(history: &TransactionHistory, budget: &Budget) -> Result<Inference, StopReason> {
     let owners = index_appends(history);
     let mut anomalies: Vec<Anomaly> = Vec::new();
@@ -63,7 +53,6 @@ pub fn infer_dependencies(history: &TransactionHistory, budget: &Budget) -> Resu
     let (members, txn_ids) = select_members(history, &lists, &owners);
     let facts = Facts::from_members(&members, history.sessions.len(), history.has_real_time);
     let mut inference = Inference::new(facts, anomalies);
-    // For explanations: per key, the reader of the longest list.
     inference.order_witnesses =
         lists.longest.iter().map(|list| list.reader.map(|txn| txn_ids[txn as usize])).collect();
     lists.add_write_dependencies(history, &owners, &txn_ids, &mut inference, budget)?;
@@ -76,10 +65,6 @@ pub fn infer_dependencies(history: &TransactionHistory, budget: &Budget) -> Resu
     Ok(inference)
 }
 
-/// Maps each (key, element) to the append that wrote it.
-///
-/// If several appends have the element, the owner `is_ambiguous`, and gives no dependencies. `is_last` marks
-/// a transaction's last append to a key, which alone makes a version that others may read.
 fn index_appends(history: &TransactionHistory) -> Owners {
     let mut owners = Owners::default();
     // Per key: the appends of the current transaction.
@@ -128,10 +113,11 @@ fn index_appends(history: &TransactionHistory) -> Owners {
     owners
 }
 
-/// Returns the members in invocation order, and the id of each unaborted transaction (0 if it is no member).
+/// Returns the transactions that are known to have taken effect, in invocation order, and the id of each
+/// unaborted transaction (0 if it is not among them).
 ///
 /// An indeterminate transaction took effect if one of its elements was read. Every element that was read is
-/// in one of the `maximal_lists`: a key's longest list, or a list that is no prefix of it.
+/// in one of the `maximal_lists`.
 fn select_members(
     history: &TransactionHistory,
     lists: &ObservedLists,
@@ -247,9 +233,8 @@ fn add_read_dependencies(
                         rows,
                     ));
                 }
-                // The *agreed prefix* is the part of a key's longest list that no read contradicts. A list
-                // within it is a version, and `add_read` records that read with its wr edge. Any other list
-                // has no place in the version order, so it gets only the wr edge, and no rw edge below.
+                // A list outside the agreed prefix has no place in the version order, so it gets only the wr
+                // edge, and no rw edge below.
                 if lists.is_agreed_prefix(read.key, read.list) {
                     inference.add_read(reader, read.key, writer, read.position);
                 } else {

@@ -1,5 +1,4 @@
-//! Minimises a violation in a history with *ambiguous reads*: reads of a value that several transactions
-//! wrote to the key. The result is a *core*, a few transactions that violate the level on their own.
+//! Minimises a violation in a history with ambiguous reads.
 //!
 //! ```text
 //! one session:   T1: w(x, 1)   T2: w(x, 1)   T3: w(x, 2)   T4: r(x) = 1
@@ -9,13 +8,9 @@
 //! since T1 might have explained the read. So `minimize_core` has three stages:
 //!
 //! 1. It removes the reads that the violation does not need.
-//! 2. It rules out the writers that the *base order* (session order, and perhaps real time) makes impossible,
-//!    but keeps one for each read. Here T1 is ruled out, and the report says that T3 overwrote it.
+//! 2. It rules out the writers that the base order makes impossible, but keeps one for each read. Here T1 is
+//!    ruled out, and the report says that T3 overwrote it.
 //! 3. It removes the transactions that the violation does not need. The core is T2, T3 and T4.
-//!
-//! Transactions have ids from 1, and 0 is the one that wrote the initial values. `restrict` keeps some of
-//! them, and drops each read that may be from a removed one. That only removes constraints, so a violation
-//! that remains is one of the full history.
 
 use super::excluded_writers::{ExcludedWriters, exclude_impossible_writers};
 use super::facts::Facts;
@@ -25,11 +20,10 @@ use super::weak::BaseOrder;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::minimization::minimize_by_chunks;
 
-/// A subset of transactions that violates a level on its own.
 pub struct MinimalCore {
-    /// The subset, renumbered.
+    /// The core, renumbered.
     pub facts: Facts,
-    /// Maps ids in the subset to ids in the full history.
+    /// Maps ids in the core to ids in the full history.
     pub original_ids: Vec<u32>,
     /// Whether minimisation ran to completion, so that every transaction is needed.
     pub is_minimal: bool,
@@ -68,7 +62,6 @@ pub fn minimize_core(
     is_minimal &= minimize_by_chunks(&mut core, |kept| is_violated(&restrict(&facts, kept))).is_ok();
     core.sort_unstable();
     let facts = restrict(&facts, &core);
-    // The initial transaction keeps its id, 0.
     core.insert(0, 0);
     let reads: Vec<(u32, u32)> =
         list_reads(&facts).map(|(reader, key)| (core[reader as usize], key)).collect();
@@ -113,7 +106,7 @@ fn relevant_transactions(facts: &Facts) -> Vec<u32> {
     transactions
 }
 
-/// Returns the reader and the key of each read, whether its writer is known or ambiguous.
+/// Returns the (reader, key) of each read, also of the ambiguous ones.
 fn list_reads(facts: &Facts) -> impl Iterator<Item = (u32, u32)> {
     let known = facts.reads.iter().map(|read| (read.reader, read.key));
     known.chain(facts.ambiguous_reads.iter().map(|read| (read.reader, read.key)))

@@ -1,31 +1,46 @@
 //! Checks histories of transactions against isolation levels.
 //!
 //! A check has two stages. The first finds out which transaction wrote what each read returned, and as much
-//! as possible of each key's *version order*, the order in which its writes took effect. The result is
-//! `facts`.
+//! as possible of each key's version order.
 //!
-//! * `registers` does that for reads and writes; `versions` adds the order that read-modify-writes show.
-//! * `list_append` and `observed_lists` do it for appends to lists, which `transactions` holds. A list shows
-//!   the whole version order. `list_anomalies` checks each list by itself.
-//! * Both add the edges from readers to later writers with `anti_dependencies`.
+//! * `facts`: the result of this stage, a history without values.
+//! * `registers`: derives it from reads and writes; `versions` adds the order that read-modify-writes show.
+//! * `list_append`: derives it from appends to lists, which `transactions` holds. `observed_lists` compares
+//!   the lists of a key, and `list_anomalies` checks each list by itself.
+//! * `anti_dependencies`: the edges from readers to later writers, for both.
 //!
 //! The second stage looks for a cycle of transactions that must each precede the next. If the version order
-//! is known, the dependencies are too (`inference`):
+//! is known, the dependencies are too:
 //!
-//! * `checker` builds their `graph`, and runs the two searches below.
-//! * `cycles` finds a shortest cycle of one of the `cycle_classes`, with the help of `reachability` and
+//! * `inference`, `graph`: the dependencies, and their graph with its kinds of edge.
+//! * `checker`: runs the two searches below.
+//! * `cycles`: finds a shortest cycle of one of the `cycle_classes`, with the help of `reachability` and
 //!   `real_time`.
-//! * `stale_reads` checks the weak levels, which say what a read must see.
+//! * `stale_reads`: checks the weak levels, which say what a read must see.
 //!
 //! If the version order is unknown, the level holds if some order has no cycle:
 //!
-//! * `weak` decides that for the levels up to causal consistency, in polynomial time.
-//! * `polygraph` decides it for prefix consistency and above, with the SAT solver in `cdcl`.
-//! * Both use `vector_clocks` for reachability, and `subset` to minimise a witness.
-//! * If a value was written twice, even the writer of a read is unknown. `ambiguous_writers` extends `weak`
-//!   to that case, and `minimal_core` minimises its witnesses, with `excluded_writers` and `writer_cases`.
+//! * `weak`: decides that for the levels up to causal consistency, in polynomial time.
+//! * `polygraph`: decides it for prefix consistency and above, with the SAT solver in `cdcl`.
+//! * `vector_clocks`, `subset`: reachability and the minimisation of witnesses, for both.
+//! * `ambiguous_writers`: extends `weak` to ambiguous reads.
+//! * `minimal_core`, `excluded_writers`, `writer_cases`: minimise and prove a violation with ambiguous reads.
 //!
 //! `timestamps` needs neither stage: it replays transactions in the order of the database's own timestamps.
+//!
+//! Terms:
+//!
+//! * Transactions and keys have dense *ids*, which differ from history rows and value codes. Transaction 0 is
+//!   the *initial transaction*: it wrote every key's initial value, and precedes all others.
+//! * A transaction's last write to a key installs a *version*, which is identified by its writer.
+//! * An *ambiguous read* returned a value that several transactions wrote to the key. They are its
+//!   *candidates*, and the one that it read from is its *source*.
+//! * A writer is *visible* to a read if the level requires the read to return that write or a later one.
+//! * The *base order* (`BaseOrder`) is what a level must respect besides reads: nothing, session order, or
+//!   also real time.
+//! * A *hub* is an auxiliary node that replaces the edges from many transactions to many others (see
+//!   `graph`).
+//! * A *core* is a set of transactions that violates a level on its own.
 
 pub mod ambiguous_writers;
 mod anti_dependencies;

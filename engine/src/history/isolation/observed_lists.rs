@@ -1,5 +1,4 @@
-//! The lists that were read from each key, and the order of appends that they imply. `list_append` calls
-//! this.
+//! The lists that were read from each key, and the order of appends that they imply.
 //!
 //! ```text
 //! read of x      what it shows
@@ -15,12 +14,8 @@
 //! The methods are called in this order: `record` for each read, `check_prefixes`, `add_write_dependencies`,
 //! `add_anti_dependency` for each read, and `add_unobserved_writes`.
 //!
-//! A ww dependency leads from a writer to the next one, and an rw dependency (anti-dependency) from a reader
-//! to the writer of the next element. They go into an `Inference`.
-//!
-//! A transaction's *index* is its position in `history.unaborted`, or in `history.aborted`. Its *id* is its
-//! node in the dependency graph, from 1. It has one only if it committed or one of its elements was read. The
-//! id 0 stands for the initial transaction or an unknown writer, and `Inference` drops ww edges from it.
+//! A transaction's index is into `history.unaborted` or `history.aborted`, and differs from its id. The id 0
+//! also stands for an unknown writer, since `Inference` drops ww edges from it.
 
 use super::anti_dependencies::add_anti_dependencies;
 use super::facts::VersionEdge;
@@ -30,17 +25,17 @@ use super::transactions::TransactionHistory;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::{FastMap, FastSet};
 
-/// Maps each (key, element) to its *owner*, the append that wrote it.
+/// Maps each (key, element) to the append that wrote it.
 pub type Owners = FastMap<(u32, i64), AppendSource>;
 
-/// The append that wrote an element.
 #[derive(Clone, Copy, Debug)]
 pub struct AppendSource {
     /// The transaction's index among the aborted or the unaborted transactions, according to `aborted`.
     pub transaction: u32,
     /// The number of earlier appends to the key by the same transaction.
     pub append_index: u32,
-    /// Whether it is the transaction's last append to the key.
+    /// Whether it is the transaction's last append to the key, which alone makes a version that others may
+    /// read.
     pub is_last: bool,
     pub aborted: bool,
     /// Whether the writer is unknown, because several unaborted appends have this element, or several aborted
@@ -77,7 +72,6 @@ pub struct ListRead {
     pub reader: u32,
 }
 
-/// The transaction that appended an element of a list.
 #[derive(Clone, Copy)]
 struct ElementWriter {
     /// 0 if it is unknown.
@@ -86,7 +80,6 @@ struct ElementWriter {
     has_aborted_rival: bool,
 }
 
-/// The longest list that was read from a key.
 #[derive(Clone, Copy, Default)]
 pub struct LongestRead {
     pub list: ListPrefix,
@@ -140,7 +133,7 @@ impl ObservedLists {
         }
     }
 
-    /// Records a list that was read by the committed transaction with the index `reader`.
+    /// `reader` is the index of a committed transaction.
     pub fn record(&mut self, key: u32, list: ListPrefix, reader: u32) {
         if !self.recorded.insert((key, list)) {
             return;
@@ -247,7 +240,6 @@ impl ObservedLists {
         Ok(())
     }
 
-    /// Lists the writers of each key, and among them those whose last append is unobserved.
     fn collect_writers(&mut self, owners: &Owners, txn_ids: &[u32], inference: &mut Inference) {
         inference.facts.writers = vec![Vec::new(); self.longest.len()];
         inference.coverage.keys = self.longest.len() as u32;
@@ -269,7 +261,6 @@ impl ObservedLists {
         }
     }
 
-    /// Returns whether a list lies entirely within the agreed prefix of its key.
     pub fn is_agreed_prefix(&self, key: u32, list: ListPrefix) -> bool {
         let divergence = self.divergent.get(&(key, list));
         divergence.is_none() && list.length as usize <= self.agreed_lengths[key as usize]
@@ -365,7 +356,6 @@ fn add_write_chain(
     let (mut previous, mut last_certain) = (0, 0);
     let known_writers = writers.enumerate().filter(|(_, writer)| writer.id != 0);
     for (index, ElementWriter { id: writer, has_aborted_rival }) in known_writers {
-        // An indeterminate transaction, whose outcome is unknown, has the completion `i64::MAX`.
         let is_certain = !has_aborted_rival && inference.facts.returned[writer as usize] != i64::MAX;
         if is_certain {
             inference.add_ww(key, last_certain, writer);

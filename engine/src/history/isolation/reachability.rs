@@ -12,11 +12,6 @@
 //!
 //! The nodes of a strongly connected component share one set. So one pass over the components, in reverse
 //! topological order, answers the queries for up to 512 goals.
-//!
-//! The graph's nodes are transactions and *hubs*. A hub replaces the edges from many transactions to many
-//! others, so a path through hubs counts as one step. Edges are given by their numbers. Each has a *kind*,
-//! such as a write or read dependency, which is one bit of a mask. A `MaskedGraph` without a `gate` is simply
-//! the graph with the kinds in its mask. A `Budget` stops the work when time or memory runs out.
 
 use std::collections::VecDeque;
 
@@ -30,7 +25,6 @@ pub const BATCH_WORDS: usize = 8;
 /// Bit i stands for goal i of a batch.
 pub type GoalSet = FixedBitSet<BATCH_WORDS>;
 
-/// Reachability along the edge kinds in a mask.
 pub struct Reachability<'a> {
     graph: &'a DependencyGraph,
     mask: u8,
@@ -120,8 +114,8 @@ impl<'a> Reachability<'a> {
         Ok(goal_sets)
     }
 
-    /// Returns a shortest path between two nodes, as steps between transactions; empty if there is none. It
-    /// takes no budget, because it only explains a violation that has been found already.
+    /// Returns a shortest path between two nodes; empty if there is none. It takes no budget, because it only
+    /// explains a violation that has been found already.
     pub fn find_path(&self, from: u32, to: u32) -> Vec<CycleStep> {
         let view = MaskedGraph { graph: self.graph, mask: self.mask, gate: None };
         // Per node: the node and the edge by which the search reached it.
@@ -151,7 +145,6 @@ impl<'a> Reachability<'a> {
         collapse_hubs(self.graph, &edges)
     }
 
-    /// Merges into each node's set the sets of all nodes that it reaches.
     fn propagate(
         &self,
         view: &MaskedGraph,

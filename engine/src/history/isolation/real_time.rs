@@ -10,17 +10,8 @@
 //! its invocation. So it is enough to know the earliest completion that each transaction reaches: here 2 for
 //! T2, which is less than 3.
 //!
-//! The dependencies must also match a *class* of cycles, which is an automaton over the kinds of edges. So
-//! the earliest completion is computed for each pair of a node and an automaton state, in linear time after
-//! sorting.
-//!
-//! For example, the automaton of G-single counts rw edges, and accepts a walk that has exactly one.
-//!
-//! The graph's first nodes are the transactions, of which number 0 stands for the initial values. The other
-//! nodes are *hubs*: edges from many sources to many targets go through one, to keep the graph small. An edge
-//! into a hub has the kind of the edges that it stands for, and an edge out of it has the kind `HUB`. An
-//! *order hub* stands for session or real-time edges, and any other hub for rw edges. A transaction that
-//! never completed has `i64::MAX` in `graph.returned`.
+//! The dependencies must also match the automaton of a `CycleClass`. So the earliest completion is computed
+//! for each pair of a node and an automaton state, in linear time after sorting.
 
 use super::cycle_classes::{AutomatonState, CycleClass, STATE_COUNT, reachable_states};
 use super::graph::{DATA, DependencyGraph, HUB, INFERRED_WW, PREDICATE, RW, WR, WW};
@@ -87,7 +78,6 @@ impl EarliestCompletions {
         Ok(EarliestCompletions { class, returns })
     }
 
-    /// Returns the earliest completion for a node and a state; `i64::MAX` if there is none.
     pub fn get(&self, node: u32, state: AutomatonState) -> i64 {
         self.returns[state as usize].get(node as usize).copied().unwrap_or(i64::MAX)
     }
@@ -98,9 +88,7 @@ impl EarliestCompletions {
     }
 }
 
-/// The kinds of edge that a walk may use before the real-time edge closes it. Each is a bit, and the mask
-/// `DATA` has all but `HUB`. `INFERRED_WW` is a ww edge that holds only from read committed on, and
-/// `PREDICATE` is an rw edge from the read of a predicate.
+/// The kinds of edge that a walk may use before the real-time edge closes it.
 const EDGE_KINDS: [u8; 6] = [WW, INFERRED_WW, WR, RW, PREDICATE, HUB];
 
 /// Returns a kind's index in `EDGE_KINDS`, or the length of that for any other kind.

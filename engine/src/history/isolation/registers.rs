@@ -10,22 +10,17 @@
 //! ```
 //!
 //! `analyze` first indexes all writes by key and value, and then looks up each read of a committed
-//! transaction. It returns the anomalies, and the `Facts` on which the isolation levels are checked. Those
-//! have no values: they say which transaction each read read from, and which transactions wrote each key.
+//! transaction. A read of a key that its transaction has already written is not external: it must return that
+//! transaction's own last write.
 //!
-//! A *micro-operation* is one read or write of a transaction. A read is *external* if its transaction has not
-//! written the key before; otherwise it must return that transaction's own last write. Keys and values are
-//! *codes*: integers that are equal exactly if the values are. A *key id* numbers the keys from 0.
-//!
-//! A *row* is the index of a transaction in the history. The *initial transaction* has no row, and stands for
-//! the writer of every key's initial value. A transaction is *indeterminate* if its outcome is unknown. Its
-//! reads are then ignored, and it is kept only if a committed transaction may have read one of its writes.
+//! The reads of an indeterminate transaction are ignored. It is kept only if a committed transaction may have
+//! read one of its writes.
 
 use super::facts::{AmbiguousRead, EffectiveTransaction, Facts, Read};
 use crate::history::reading::{FAIL, INFO, READ, WRITE};
 use crate::util::hashing::FastMap;
 
-/// No row or no write. As the row of a writer, it stands for the initial transaction.
+/// No history row or no write. As the row of a writer, it stands for the initial transaction.
 const NONE: u32 = u32::MAX;
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: usize = 100;
@@ -35,7 +30,6 @@ pub struct RegisterColumns {
     pub process: Vec<i64>,
     /// `OK` if the transaction committed, `FAIL` if it aborted, or `INFO` if it is indeterminate.
     pub outcome: Vec<u8>,
-    /// The ranks of its invocation and its completion among all events.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
     /// Row i has the micro-operations `offsets[i]..offsets[i + 1]`, which index the four columns below.
@@ -71,15 +65,14 @@ pub enum ReadAnomalyKind {
 #[derive(Clone, Copy, Debug)]
 pub struct ReadAnomaly {
     pub kind: ReadAnomalyKind,
-    /// Row of the reader.
+    /// The history row of the reader.
     pub row: u32,
     /// The read's index among all micro-operations.
     pub micro_op: u32,
-    /// Row of the writer, if there is one.
+    /// The history row of the writer, if there is one.
     pub writer: Option<u32>,
 }
 
-/// The result of `analyze`.
 #[derive(Default)]
 pub struct RegisterAnalysis {
     pub facts: Facts,
@@ -152,7 +145,7 @@ struct Analyzer<'a> {
     analysis: RegisterAnalysis,
 }
 
-/// Infers the facts and read anomalies of a history. Fails if the columns are malformed.
+/// Fails if the columns are malformed.
 pub fn analyze(columns: &RegisterColumns) -> Result<RegisterAnalysis, String> {
     validate(columns)?;
     let mut key = Vec::with_capacity(columns.key.len());
@@ -190,7 +183,6 @@ pub fn analyze(columns: &RegisterColumns) -> Result<RegisterAnalysis, String> {
     Ok(analyzer.finish())
 }
 
-/// Checks the lengths and offsets of the columns, and that all micro-operations are reads or writes.
 fn validate(columns: &RegisterColumns) -> Result<(), String> {
     let rows = columns.process.len();
     let micro_op_count = columns.kind.len();
@@ -218,7 +210,6 @@ impl Analyzer<'_> {
         self.columns.offsets[row as usize] as usize..self.columns.offsets[row as usize + 1] as usize
     }
 
-    /// Indexes all writes by key and value.
     fn collect_writes(&mut self) {
         let write_count = self.columns.kind.iter().filter(|&&kind| kind == WRITE).count();
         self.writes.reserve(write_count);
@@ -255,7 +246,6 @@ impl Analyzer<'_> {
         *slot = write_id;
     }
 
-    /// Finds the writer of each read of a committed transaction.
     fn analyze_reads(&mut self, row: u32) {
         for micro_op in self.micro_ops(row) {
             let (key, value) = (self.key[micro_op], self.columns.value[micro_op]);
@@ -401,8 +391,7 @@ impl Analyzer<'_> {
         candidates
     }
 
-    /// Numbers the transactions that took effect from 1, and builds the facts. The initial transaction is 0.
-    /// Each process becomes a session.
+    /// Numbers the transactions that took effect, and builds the facts. Each process becomes a session.
     fn finish(mut self) -> RegisterAnalysis {
         let candidate_rows = self.collect_candidate_rows();
         let mut sessions: FastMap<i64, u32> = FastMap::default();

@@ -1,23 +1,16 @@
-//! Checks the weak isolation levels when the *version order*, the order of each key's writes, is known.
+//! Checks the weak isolation levels when the version order is known.
 //!
 //! ```text
 //! T1: append(x, 1), append(y, 1)
 //! T2: r(x) = [1], r(y) = []
 //! ```
 //!
-//! T2 read from T1, so T1 is *visible* to it. Its read of y is therefore *stale*: T1 wrote a later version of
-//! y. The witness is the cycle T2 -rw(y)-> T1 -wr(x)-> T2. The first step of every witness here is such an rw
+//! T2 read from T1, so T1 is visible to it. Its read of y is therefore stale: T1 wrote a later version of y.
+//! The witness is the cycle T2 -rw(y)-> T1 -wr(x)-> T2. The first edge of every witness here is such an rw
 //! edge, from the reader to the writer that it missed. The rest shows why that writer is visible.
 //!
-//! Each level requires that if a writer of a key is visible to a reader of that key, then the reader gets
-//! that writer's version or a later one. The levels differ in what is visible (`Visibility`). These are the
-//! axioms of Biswas and Enea (OOPSLA 2019), with the version order as the commit order of a key's writers.
-//!
-//! The input, `Facts`, has no values. It says for each `Read` which transaction's version of the key was
-//! returned (`writer`), and where the read is in the reader's program order (`position`). All these reads are
-//! *external*: they return a version of another transaction. Transaction 0 is the initial one, which wrote
-//! every key's initial value. `invoked` and `returned` are positions in real-time order. Each `find_`
-//! function returns the first witness that it finds, or `None`.
+//! The levels differ in what is visible (`Visibility`). These are the axioms of Biswas and Enea (OOPSLA
+//! 2019), with the version order as the commit order of a key's writers.
 
 use super::facts::{Facts, Read, VersionEdge};
 use super::graph::{CycleStep, DependencyGraph, NO_KEY, REAL_TIME, RW, SESSION, WR, WW};
@@ -36,7 +29,7 @@ pub enum Visibility {
     Transitive,
 }
 
-/// The *rank* of each version: its position in its key's version order, from 0 for the initial version.
+/// The rank of each version in its key's version order, from 0 for the initial version.
 pub struct VersionRanks {
     /// Maps (key, writer) to a rank. Versions whose order is unknown have equal ranks.
     by_version: FastMap<(u32, u32), u32>,
@@ -221,12 +214,11 @@ pub fn find_lost_update(
 /// Finds a read that misses a write that reaches the reader along the edge kinds in `mask`.
 ///
 /// A stale read closes a cycle, so it suffices to search `graph`, the cyclic part of the dependency graph.
-/// Its nodes have their own *local* ids, which `original_ids` maps to transaction ids, and the witness uses
-/// the local ones. The nodes from `transaction_count` on are auxiliary, and are not transactions.
+/// Its nodes have local ids, which `original_ids` maps to transaction ids, and the witness uses the local
+/// ones.
 ///
-/// The readers are handled in batches. The readers of a batch are the *goals* of one reachability query, and
-/// each has one bit. `reached_readers` then has, for each node, the set of the readers that it reaches. For a
-/// key with the versions of W1, W2 and W3, where W2 reaches the reader B and W3 reaches no reader:
+/// The readers are handled in batches, each the goals of one reachability query. For a key with the versions
+/// of W1, W2 and W3, where W2 reaches the reader B and W3 reaches no reader:
 ///
 /// ```text
 /// read                   newer writers   seen_by   stale?

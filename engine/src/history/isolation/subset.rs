@@ -8,16 +8,8 @@
 //!     reads y from T2
 //! ```
 //!
-//! The transactions are renumbered; 0 remains the initial transaction, which wrote the initial values.
-//! Session order and version order are kept, also where they led through a removed transaction.
-//!
-//! A *witness* is a set of transactions that shows a violation. It is minimised by checking ever smaller
-//! subsets.
-//!
-//! `Facts` is a history without values: each `Read` names the transaction that wrote what it returned. A
-//! *session* lists the transactions of one client in order. The *version order* has an edge from one writer
-//! of a key to another if the first one's write is known to come earlier. In this file, `new_ids` maps each
-//! old id of a transaction to its new id, or to `REMOVED`.
+//! The transactions are renumbered; 0 remains the initial transaction. Session order and version order are
+//! kept, also where they led through a removed transaction.
 
 use super::facts::{AmbiguousRead, Facts, Read, VersionEdge};
 use crate::util::hashing::FastMap;
@@ -41,8 +33,7 @@ pub fn restrict(facts: &Facts, kept: &[u32]) -> Facts {
     }
     let new_id = |old: u32| Some(new_ids[old as usize]).filter(|&new_id| new_id != REMOVED);
     let select_times = |times: &[i64]| original_ids.iter().map(|&old| times[old as usize]).collect();
-    // The reads are sorted by reader, so a binary search finds those of each kept transaction. The
-    // renumbering keeps that order.
+    // The renumbering keeps the reads sorted by reader.
     let mut reads: Vec<Read> = Vec::new();
     for &old in &original_ids {
         let start = facts.reads.partition_point(|read| read.reader < old);
@@ -83,8 +74,7 @@ pub fn restrict(facts: &Facts, kept: &[u32]) -> Facts {
     }
 }
 
-/// Restricts the reads that have several possible writers. Returns those whose reader and possible writers
-/// are all kept, and the lists of those writers. A read's `value` is the index of its list.
+/// Returns the ambiguous reads whose reader and candidates are all kept, and the lists of those candidates.
 ///
 /// Suppose that T3 read x from T1 or T2, and that T1 is removed. Keeping the read with the list `[T2]` would
 /// claim that T3 read from T2, which could create a violation. So the read is dropped.
@@ -110,13 +100,8 @@ fn restrict_ambiguous_reads(facts: &Facts, new_ids: &[u32]) -> (Vec<AmbiguousRea
     (ambiguous_reads, candidate_writers)
 }
 
-/// Restricts the *branches*: the edges (before, after) of session order that lead to an indeterminate
-/// transaction.
-///
-/// Such a transaction has an unknown outcome, and may take effect late. It follows the earlier transactions
-/// of its client, but does not precede the later ones. So it is not in their session, and has a branch
-/// instead. For the session `[T1, T2, T4]` and the branch (T2, T3), removing T2 gives the branch (T1, T3), in
-/// the old ids. If T1 is removed too, no branch remains.
+/// For the session `[T1, T2, T4]` and the branch (T2, T3), removing T2 gives the branch (T1, T3), in the old
+/// ids. If T1 is removed too, no branch remains.
 fn restrict_branches(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32)> {
     let kept = facts.branches.iter().filter(|&&(_, after)| new_ids[after as usize] != REMOVED);
     kept.filter_map(|&(before, after)| {
@@ -128,7 +113,6 @@ fn restrict_branches(facts: &Facts, new_ids: &[u32]) -> Vec<(u32, u32)> {
     .collect()
 }
 
-/// Returns the version order among the kept transactions, including order implied through removed ones.
 fn restrict_version_order(facts: &Facts, new_ids: &[u32]) -> Vec<VersionEdge> {
     if facts.version_order.is_empty() {
         return Vec::new();

@@ -13,12 +13,6 @@
 //! values need not be unique. It follows Chronos ("Online Timestamp-based Transactional Isolation Checking of
 //! Database Systems", Li et al., ICDE 2025, arXiv 2504.01477).
 //!
-//! A *micro-operation* is one read, write or append of a transaction. Keys and values are *codes*: integers
-//! that are equal exactly if the values are.
-//!
-//! A *row* is the index of a transaction, and rows are in invocation order. A *session* is the transactions
-//! of one process. A key is either a register, which is written, or a list, which is appended to.
-//!
 //! A transaction is *unstamped* if it lacks a timestamp that the mode needs. Its place in the order is
 //! unknown, so it is not replayed. A read that has a value which such a transaction wrote may be right
 //! although it differs from the replay, and so is only counted as unknown.
@@ -29,14 +23,12 @@ use crate::util::hashing::{FastMap, FastSet};
 /// Further anomalies of a kind are only counted.
 const MAX_ANOMALIES_PER_KIND: u64 = 100;
 
-/// The columns of a history, as in `dscheck.histories.history`.
+/// The columns of a history, as in `dscheck.histories.history`, with rows in invocation order.
 pub struct TimestampedColumns {
     pub process: Vec<i64>,
-    /// `OK` if it committed, `FAIL` if it aborted. With any other outcome it is *indeterminate*: the client
-    /// did not learn whether it committed, nor what it read.
+    /// `OK` if it committed, `FAIL` if it aborted. With any other outcome it is indeterminate.
     pub outcome: Vec<u8>,
-    /// The ranks of its invocation and its completion in real-time order, as the clients saw them. `returned`
-    /// is `NEVER` if it is indeterminate.
+    /// Event positions, as the clients saw them. `returned` is `NEVER` if it is indeterminate.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
     /// The database's start and commit timestamps; `NEVER` if there is none.
@@ -55,7 +47,6 @@ pub struct TimestampedColumns {
     pub initial: i64,
 }
 
-/// The isolation level to check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mode {
     /// Reads happen at the start timestamp, and overlapping transactions may not write the same key.
@@ -92,13 +83,11 @@ pub const KINDS: [TimestampAnomalyKind; 6] = [
 pub struct TimestampAnomaly {
     pub kind: TimestampAnomalyKind,
     pub row: u32,
-    /// The offending micro-operation, if there is one.
     pub micro_op: Option<u32>,
     /// The row of the other transaction involved: the last writer, or the session or real-time predecessor.
     pub other: Option<u32>,
 }
 
-/// The result of `replay`.
 #[derive(Default)]
 pub struct ReplayReport {
     pub anomalies: Vec<TimestampAnomaly>,
@@ -122,7 +111,6 @@ struct KeyState {
     commit_timestamp: i64,
 }
 
-/// The database's state as the replay goes on, and the anomalies so far.
 struct Replay<'a> {
     columns: &'a TimestampedColumns,
     mode: Mode,
@@ -209,7 +197,6 @@ pub fn replay(
     Ok(replayer.report)
 }
 
-/// Checks the lengths and offsets of the columns and lists, and the kinds of the micro-operations.
 fn validate(columns: &TimestampedColumns) -> Result<(), String> {
     let rows = columns.process.len();
     let micro_op_count = columns.kind.len();
@@ -254,7 +241,6 @@ impl Replay<'_> {
         self.columns.offsets[row as usize] as usize..self.columns.offsets[row as usize + 1] as usize
     }
 
-    /// Returns the id of a key, and gives a new key its initial state.
     fn intern_key(&mut self, key: i64) -> usize {
         let key_states = &mut self.key_states;
         let own_writes = &mut self.own_writes;

@@ -1,17 +1,12 @@
 //! The input of the list-append checker: transactions in columns, as in `dscheck.histories.history`.
 //!
-//! A transaction is a row, and consists of *micro-operations*, each one read or append. Those of all rows are
-//! concatenated:
+//! The micro-operations of all history rows are concatenated:
 //!
 //! ```text
 //! row 0: append(x, 1), r(y) = nil      offsets: 0, 2, 3
 //! row 1: r(x) = [1]                    kind:    APPEND, READ, READ
 //!                                      key:     x, y, x
 //! ```
-//!
-//! Keys and values are *codes*: integers that are equal exactly if the values are. `split_by_outcome`
-//! validates the columns, numbers the keys and sessions from 0, and separates the aborted transactions from
-//! the others. A *session* is the sequence of the transactions of one process.
 
 use std::collections::HashMap;
 
@@ -21,9 +16,8 @@ use crate::history::reading::{ATOM_BASE, COMPOUND_BASE, FAIL, OK};
 #[derive(Default)]
 pub struct TransactionColumns {
     pub process: Vec<i64>,
-    /// `OK` if it committed, `FAIL` if it aborted, or `INFO` if it is indeterminate: its outcome is unknown.
+    /// `OK` if it committed, `FAIL` if it aborted, or `INFO` if it is indeterminate.
     pub outcome: Vec<u8>,
-    /// The positions of the invocation and the completion among all events.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
     /// Micro-operations of row i: `offsets[i]..offsets[i + 1]`.
@@ -41,12 +35,11 @@ pub struct TransactionColumns {
 /// A table of transactions in invocation order. Sessions and keys are numbered densely from 0.
 #[derive(Default)]
 pub struct Transactions {
-    /// Row in the history.
+    /// The history row.
     pub row: Vec<u32>,
     pub session: Vec<u32>,
     /// False if it is indeterminate or aborted.
     pub committed: Vec<bool>,
-    /// Invocation and completion positions; `i64::MAX` if there is no completion.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
     /// Micro-operations of transaction i: `offsets[i]..offsets[i + 1]`.
@@ -62,7 +55,6 @@ impl Transactions {
         self.row.len()
     }
 
-    /// Returns the index range of a transaction's micro-operations.
     pub fn micro_ops(&self, transaction: usize) -> std::ops::Range<usize> {
         self.offsets[transaction] as usize..self.offsets[transaction + 1] as usize
     }
@@ -73,7 +65,6 @@ impl Transactions {
 pub struct TransactionHistory {
     /// The committed and the indeterminate transactions. The reads of the indeterminate ones mean nothing.
     pub unaborted: Transactions,
-    /// The transactions that certainly had no effect.
     pub aborted: Transactions,
     /// The code of each key, by key id.
     pub keys: Vec<i64>,
@@ -100,7 +91,7 @@ impl TransactionHistory {
     }
 }
 
-/// Splits the columns into unaborted and aborted transactions. Fails if they are malformed.
+/// Fails if the columns are malformed.
 pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistory, &'static str> {
     let rows = columns.process.len();
     let lengths = [columns.outcome.len(), columns.invoked.len(), columns.returned.len()];

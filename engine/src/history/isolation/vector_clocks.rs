@@ -30,8 +30,7 @@ impl ChainPosition {
 /// the nodes of chain c that reach n, including n itself.
 ///
 /// `chains` is the number of chains, and `order` is a topological order. `chain_positions` is indexed by
-/// node; nodes beyond its end belong to no chain. The function fails if it exceeds the time or memory of
-/// `budget`.
+/// node; nodes beyond its end belong to no chain.
 pub fn compute_vector_clocks(
     graph: &Digraph,
     order: &[u32],

@@ -1,5 +1,5 @@
-//! Infers the *version order* of registers, the order of each key's writes, from transactions that read a key
-//! and then write it (Adya 1999; "mini-transactions", MTC, ICDE 2025).
+//! Infers the version order of registers from transactions that read a key and then write it (Adya 1999;
+//! "mini-transactions", MTC, ICDE 2025).
 //!
 //! ```text
 //! T1: r(x) = nil, w(x, 1)
@@ -13,16 +13,10 @@
 //!
 //! The order may be only partial: if a key is also written without being read, or if two transactions
 //! overwrite the version that both read. The dependencies that are found are then still real, but some may be
-//! missing. Had T3 gone on with w(x, 3), there would be T3 -rw-> T2 and T2 -rw-> T3: a lost update. A version
-//! is identified by its writer, and 0 is the initial transaction.
+//! missing. Had T3 gone on with w(x, 3), there would be T3 -rw-> T2 and T2 -rw-> T3: a lost update.
 //!
-//! The input is `Facts`, a history without values. `facts.reads` has the key, reader and writer of each read
-//! of another transaction's version. `facts.writers` has the writers of each key, and `facts.version_order`
-//! any order that is known already. The output is an `Inference`: the dependencies, the anomalies, and a copy
-//! of the facts with the inferred order.
-//!
-//! The ww dependencies are added as *inferred* ones, which count only at read committed and above. Below
-//! that, a transaction may read a version before it is installed, so its read says nothing about the order.
+//! The ww dependencies are added as `INFERRED_WW`, which counts only at read committed and above. Below that,
+//! a transaction may read a version before it is installed, so its read says nothing about the order.
 
 use super::anti_dependencies::add_anti_dependencies;
 use super::facts::{Facts, VersionEdge};
@@ -84,8 +78,7 @@ fn infer_key_dependencies(
     let writers = &facts.writers[key as usize];
     match find_chain(writers, pairs) {
         Some(order) if order.len() == writers.len() => {
-            // One chain has all versions. Each follows the one before it, and the first follows the initial
-            // one.
+            // One chain has all versions.
             let mut next: FastMap<u32, u32> = FastMap::default();
             for (&later, earlier) in order.iter().zip(std::iter::once(0).chain(order.iter().copied())) {
                 inference.add_inferred_ww(key, earlier, later);
@@ -99,7 +92,7 @@ fn infer_key_dependencies(
             }
             return;
         }
-        // The order is partial. `coverage` counts such keys for the report.
+        // The order is partial.
         Some(_) => inference.coverage.partially_ordered_keys += u32::from(writers.len() > 1),
         None => {
             // The anomaly names the history's rows of two writers of the key. They need not be on the cycle.

@@ -1,8 +1,7 @@
-//! Proves a violation for each choice of the writers of *ambiguous reads*: reads of a value that several
-//! transactions wrote to the key.
+//! Proves a violation for each choice of the writers of ambiguous reads.
 //!
 //! Suppose that a read R may be from T1 or T2, and a read S from T3 or T4. `prove` first gets the facts
-//! without both. If it finds no proof, there are two *cases*, "R is from T1" and "R is from T2". A proof for
+//! without both. If it finds no proof, there are two cases, "R is from T1" and "R is from T2". A proof for
 //! the first holds whichever writer S has. If the second has none, it is split again by the writer of S.
 
 use super::facts::{Facts, Read};

@@ -1,24 +1,14 @@
-//! Rules out possible writers of *ambiguous reads*: reads of a value that several transactions wrote to the
-//! key.
+//! Rules out candidates of ambiguous reads, and adds the edges that the remaining ones force.
 //!
 //! ```text
 //! one session:   T1: w(x, 1)   T2: w(x, 2)   T3: w(x, 1)   T4: r(x) = 1   T5: w(x, 1)
 //! ```
 //!
-//! T1 is overwritten before the read, and T5 follows it. So T3 is its only possible writer, or *source*.
+//! T1 is overwritten before the read, and T5 follows it. So T3 is its only possible source.
 //!
 //! Such a read is valid exactly if one writer of its value precedes it, with no write of another value in
 //! between. Writers of equal values therefore need no order among themselves, and the known order rules out
 //! most of them.
-//!
-//! `ReadCandidates` computes the sources of one read, and `propagate_reads` adds the edges that they force.
-//!
-//! * The nodes of the polygraph are *events*: a transaction reads at its *start*, and writes at its *commit*.
-//!   Transaction 0 writes the initial values.
-//! * `Precedence` has `reach`, the transitive closure of the known edges, and each key's writers in *chains*.
-//!   A chain has the writers of one session in order, or a single writer if the level ignores sessions.
-//!   Transaction 0 is in no chain.
-//! * A writer is *visible* to a read if the level requires the read to see that write or a later one.
 
 use std::cmp::Reverse;
 
@@ -107,12 +97,10 @@ impl<'a> ReadCandidates<'a> {
         candidates
     }
 
-    /// Returns whether a writer of the key is another transaction, and wrote another value than was read.
     pub fn wrote_other_value(&self, writer: u32) -> bool {
         writer != self.read.reader && self.value_writers.binary_search(&writer).is_err()
     }
 
-    /// Returns the possible writers.
     pub fn sources(&self) -> impl Iterator<Item = u32> {
         self.sources_by_session.iter().flatten().copied()
     }

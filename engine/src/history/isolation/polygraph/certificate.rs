@@ -1,9 +1,5 @@
 //! Validates the solver's order of events by replaying it.
 //!
-//! To show that a history satisfies an isolation level, the solver looks for an order of the transactions'
-//! starts and commits. Its input is a `Polygraph`: a graph of those events, with the `level` and the `facts`,
-//! which say which transaction wrote what each read returned.
-//!
 //! Suppose that T1 writes x, and that T2 reads x from T1:
 //!
 //! ```text
@@ -14,14 +10,11 @@
 //! The replay follows the operational definition of the level, and uses none of the polygraph's edges. So a
 //! verdict of "holds" does not depend on the solver being correct.
 //!
-//! A read is *ambiguous* if several transactions wrote its value, and any of these *candidate writers*
-//! satisfies it. The solver also calls `replay` to find the ambiguous reads that its order does not satisfy
-//! yet.
+//! The solver also calls `replay` to find the ambiguous reads that its order does not satisfy yet.
 
 use super::encoding::{Polygraph, StrongLevel};
 use crate::history::isolation::facts::{AmbiguousRead, WrittenKeys};
 
-/// A committed write of a key. Writer 0 is the initial transaction, which wrote the initial values.
 #[derive(Clone, Copy)]
 struct Commit {
     writer: u32,
@@ -45,7 +38,6 @@ pub fn replay(polygraph: &Polygraph, order: &[u32]) -> Option<Vec<u32>> {
     let mut mismatches = Vec::new();
     let read_offsets = facts.read_offsets();
     let written_keys = WrittenKeys::new(facts);
-    // For each key its last commit so far, and for each transaction the time of its start.
     let mut last_commits = vec![Commit { writer: 0, time: 0 }; facts.writers.len()];
     let mut started = vec![0usize; facts.count];
     for (time, &node) in order.iter().enumerate() {
@@ -57,7 +49,6 @@ pub fn replay(polygraph: &Polygraph, order: &[u32]) -> Option<Vec<u32>> {
             if own_reads.iter().any(|read| last_commits[read.key as usize].writer != read.writer) {
                 return None;
             }
-            // The ambiguous reads are sorted by reader, and each list of candidate writers is sorted too.
             let first = facts.ambiguous_reads.partition_point(|read| read.reader < txn);
             let ambiguous_reads = facts.ambiguous_reads[first..]
                 .iter()

@@ -75,12 +75,10 @@ impl DynamicOrder {
         self.position[node as usize]
     }
 
-    /// Returns the number of removable edges.
     pub fn added_count(&self) -> usize {
         self.added_edges.len()
     }
 
-    /// Removes the most recently added edges until `length` remain.
     pub fn truncate(&mut self, length: usize) {
         while self.added_edges.len() > length {
             if let Some((from, to)) = self.added_edges.pop() {
@@ -207,7 +205,6 @@ impl DynamicOrder {
         self.search_forward(start, end).err()
     }
 
-    /// Returns all nodes in the current order.
     pub fn nodes(&self) -> Vec<u32> {
         let mut nodes = vec![0; self.position.len()];
         self.position.iter().zip(0u32..).for_each(|(&position, node)| nodes[position as usize] = node);

@@ -1,5 +1,4 @@
-//! Encodes an isolation level as a *polygraph*: a graph of known edges, with a choice of order for each pair
-//! of writers of a key. The level holds exactly if some set of choices leaves the graph acyclic.
+//! Encodes an isolation level as a polygraph.
 //!
 //! ```text
 //! T1: w(x, 1)     known:                   T1 -wr-> T3
@@ -7,13 +6,11 @@
 //! T3: r(x) = 1    if T2 is before T1:      T2 -ww-> T1
 //! ```
 //!
-//! A wr edge leads from a writer to its reader, a ww edge to a later writer, and an rw edge from a reader to
-//! a later writer. The *base order* adds known edges for sessions and perhaps real time, the latter through
-//! auxiliary nodes.
+//! The base order adds links for sessions and perhaps real time, the latter through auxiliary nodes.
 //!
-//! The nodes are *events*. Serializability has one per transaction. Snapshot isolation and prefix consistency
-//! have a start s, at which it reads, and a commit c, with s -> c. Their edges follow Cerone and Gotsman (J.
-//! ACM 2018) and Viper's BC-polygraphs (Zhang et al., EuroSys 2023):
+//! Serializability has one event per transaction. Snapshot isolation and prefix consistency have a start s
+//! and a commit c, with s -> c. Their edges follow Cerone and Gotsman (J. ACM 2018) and Viper's BC-polygraphs
+//! (Zhang et al., EuroSys 2023):
 //!
 //! ```text
 //! T1 wr T2, or T1 before T2 in the base order   c1 -> s2
@@ -23,14 +20,6 @@
 //!
 //! Parallel snapshot isolation has one event per transaction and no rw edges. Instead, no path may lead from
 //! the target of an rw dependency back to its source.
-//!
-//! `Facts` is what is known of the history: the `count` of transactions, the `writers` of each key, the
-//! `reads` with their writers, the `sessions` (each client's transactions in order), and the write orders
-//! that are known, `version_order`. A *version* is a key with one of its writers. A *link* is a known edge.
-//!
-//! `Polygraph::new` adds the links that need no choice. *Pruning*, in another module, then looks for pairs of
-//! writers of which one order would close a cycle, and calls `decide` with the other order. That records a
-//! *decision*, and adds its edges as links. A search chooses the orders that remain.
 
 use crate::history::isolation::facts::{Facts, VersionEdge};
 use crate::history::isolation::weak::{BaseOrder, emit_base_edges};
@@ -46,7 +35,6 @@ pub enum StrongLevel {
     Serializable,
 }
 
-/// An edge between events.
 #[derive(Clone, Copy, Debug)]
 pub struct Link {
     pub from: u32,
@@ -99,7 +87,6 @@ pub struct Polygraph<'a> {
     pub level: StrongLevel,
     /// The number of events, plus the auxiliary nodes of real time, which follow them.
     pub node_count: usize,
-    /// The known edges. Pruning adds to them.
     pub links: Vec<Link>,
     pub decisions: Vec<Decision>,
     /// Per key: its writers in ascending order, starting with the initial transaction.
@@ -111,7 +98,7 @@ pub struct Polygraph<'a> {
 }
 
 impl<'a> Polygraph<'a> {
-    /// Builds the known edges. Transaction 0 is the initial transaction, which wrote every key first.
+    /// Adds the links that need no choice.
     pub fn new(facts: &'a Facts, level: StrongLevel, base: BaseOrder) -> Polygraph<'a> {
         let mut first_versions = Vec::with_capacity(facts.writers.len());
         let mut version_count = 0;
@@ -159,7 +146,6 @@ impl<'a> Polygraph<'a> {
         Some(self.first_versions[key as usize] + position as u32)
     }
 
-    /// Returns the readers of the version that `writer` installed for `key`.
     pub fn readers(&self, key: u32, writer: u32) -> &[u32] {
         self.find_version(key, writer).map_or(&[], |version| self.readers.row(version))
     }
@@ -205,30 +191,24 @@ impl<'a> Polygraph<'a> {
         (0..self.node_count as u32).map(time_of).collect()
     }
 
-    /// Returns the edge from the earlier writer of a pair to the later one.
     pub fn ww_edge(&self, pair: WriteOrder) -> (u32, u32) {
         let to =
             if self.level == StrongLevel::Prefix { self.commit(pair.later) } else { self.start(pair.later) };
         (self.commit(pair.earlier), to)
     }
 
-    /// Returns the edge from a reader of an earlier version to a later writer.
     pub fn rw_edge(&self, reader: u32, later: u32) -> (u32, u32) {
         (self.start(reader), self.commit(later))
     }
 
-    /// Returns whether the level has rw edges.
     pub fn has_antidependencies(&self) -> bool {
         self.level != StrongLevel::ParallelSnapshot
     }
 
-    /// Adds an edge that depends on no decision.
     pub fn add_known_edge(&mut self, from: u32, to: u32) {
         self.links.push(Link { from, to, decision: NO_DECISION });
     }
 
-    /// Adds the edges that need no choice: the base order, start before commit, reads, and known write
-    /// orders.
     fn add_initial_edges(&mut self, base: BaseOrder) {
         let count = self.facts.count as u32;
         let has_start_events = self.events_per_transaction() == 2;

@@ -1,11 +1,6 @@
 //! Explains a cycle in a polygraph, in terms of transactions. PolySI (VLDB 2023) calls this restoring the
 //! counterexample.
 //!
-//! A *polygraph* has the known dependencies between transactions, and a choice of order for each pair of
-//! writers of a key. A wr edge leads from a writer to its reader, a ww edge to a later writer, and an rw edge
-//! from a reader to a writer that overwrote what it read. The *base order* adds the edges of sessions and
-//! perhaps of real time. Transaction 0 is an imaginary one that wrote the initial values.
-//!
 //! ```text
 //! T1: w(x, 1), w(y, 1)
 //! T2: w(x, 2), w(y, 2)
@@ -13,7 +8,7 @@
 //! ```
 //!
 //! The cycle is T1 -ww(y)-> T2 -ww(x)-> T1. But the history does not show the order of any two writes. Each
-//! was a *decision*, made because the opposite order would close a cycle. A *lemma* gives that cycle:
+//! was a decision, and has a lemma:
 //!
 //! ```text
 //! T2 wrote x before T1, or else T2 -wr(y)-> T3 -rw(x)-> T2
@@ -22,9 +17,7 @@
 //!
 //! The cycle of a lemma may use earlier decisions, which get lemmas too.
 //!
-//! The polygraph's own edges are called *links*, and identified by their index. They connect the start and
-//! commit events of transactions, and auxiliary nodes for real time. `to_edges` converts them to edges
-//! between transactions.
+//! A link is given by its index in `Polygraph::links`.
 
 use super::encoding::{DecisionReason, NO_DECISION, Polygraph, WriteOrder};
 use crate::history::isolation::weak::{BaseOrder, EdgeReason, emit_base_edges};
@@ -48,7 +41,6 @@ pub enum EdgeKind {
     WriteWrite {
         key: u32,
     },
-    /// The target overwrote a version that the source read.
     ReadWrite {
         key: u32,
     },
@@ -206,9 +198,9 @@ impl<'a, 'b> Explainer<'a, 'b> {
     /// single real-time edge T1 -> T2.
     pub fn to_edges(&self, links: &[u32]) -> Vec<Edge> {
         let mut edges = Vec::new();
-        // The transaction at which the current run of real-time nodes began.
+        // The transaction at which the current path of real-time nodes began.
         let mut pending_source = None;
-        // A cycle may be listed from within such a run. So rotate the links to begin at a transaction.
+        // A cycle may be listed from within such a path. So rotate the links to begin at a transaction.
         let start = links
             .iter()
             .position(|&link| self.polygraph.transaction(self.polygraph.links[link as usize].from).is_some());
@@ -242,7 +234,6 @@ impl<'a, 'b> Explainer<'a, 'b> {
             return if is_write { EdgeKind::WriteWrite { key } } else { EdgeKind::ReadWrite { key } };
         }
         let facts = self.polygraph.facts;
-        // The reads are sorted by reader.
         let start = facts.reads.partition_point(|read| read.reader < target);
         let mut reads = facts.reads[start..].iter().take_while(|read| read.reader == target);
         match reads.find(|read| read.writer == source) {

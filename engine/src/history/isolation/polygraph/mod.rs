@@ -8,27 +8,29 @@
 //! ```
 //!
 //! T1 precedes T3, which read its write. T2 must not come between them, so it either precedes T1 or follows
-//! T3. A graph with such choices of edges is a *polygraph* (Papadimitriou 1979). The level holds if some
-//! choice for every pair of writers of a key leaves the graph acyclic. Deciding that is NP-complete.
+//! T3. A graph with such choices of edges is a polygraph (Papadimitriou 1979). The level holds if some choice
+//! for every pair of writers of a key leaves the graph acyclic. Deciding that is NP-complete.
 //!
-//! `check` runs these stages:
+//! The files, in the order in which they run:
 //!
-//! 1. `encoding` builds the polygraph. Its known edges include the *base order*: nothing, session order, or
-//!    also real time.
-//! 2. `prune` makes the choices that are forced, using `reachability`. `ambiguous_reads` does the same for
-//!    *ambiguous reads*: those of a value that several transactions wrote, so that their writer is a choice.
-//! 3. `solver` searches the remaining choices, and detects cycles with `dynamic_order`.
-//! 4. `certificate` replays the order that was found, as an independent check of "holds".
+//! * `encoding`: builds the polygraph.
+//! * `prune`: makes the choices that are forced, using `reachability`.
+//! * `ambiguous_reads`: does the same for the sources of ambiguous reads.
+//! * `solver`: searches the remaining choices, and detects cycles with `dynamic_order`.
+//! * `certificate`: replays the order that was found, as an independent check of "holds".
+//! * `proof`: minimises a violation, and splits it into cases.
+//! * `explain`: gives the reason for each edge of a cycle.
+//! * `transaction_order`, `weak_candidates`: narrow the candidates of ambiguous reads for the weak levels.
 //!
-//! After a violation, `prove` minimises it (`proof`) and gives the reason for each edge (`explain`). A
-//! `Proof` has `cases` that cover all orders of the writers involved, each with a cycle. It has no cases if
-//! the budget ran out.
+//! Terms:
 //!
-//! The weak levels use this folder too, for their ambiguous reads: see `weak_candidates`, which builds on
-//! `transaction_order`.
-//!
-//! The input, `Facts`, has each transaction's reads and writes, its session and its times. Transactions are
-//! numbered from 1; number 0 stands for the initial state.
+//! * The nodes are *events*: a transaction reads at its start, and writes at its commit. At some levels these
+//!   are one event. Auxiliary nodes encode real time.
+//! * A *link* is a known edge between events, as opposed to an `Edge` between transactions, which a proof
+//!   shows.
+//! * A *decision* fixes the order of two writers of a key, and adds the links that follow from it. A pair
+//!   without one is *open*.
+//! * A *lemma* is the cycle that the opposite of a decision would close.
 
 mod ambiguous_reads;
 mod certificate;
@@ -61,10 +63,9 @@ use proof::{LevelQuery, core_of_cycle, core_of_links};
 use prune::{Precedence, PruneResult, prune};
 use solver::{SolverResult, solve};
 
-/// The result of `check`.
 pub enum PolygraphVerdict {
     Holds,
-    /// Contains a *core*: a set of transactions that violates the level on its own.
+    /// Contains a core.
     Violated(Vec<u32>),
     /// The budget ran out. `open_pairs` writer pairs were left to the solver.
     Stopped {
@@ -147,8 +148,7 @@ pub fn prove(facts: &Facts, level: StrongLevel, base: BaseOrder, core: Vec<u32>,
 
 /// Builds a proof for a history with ambiguous reads, by case analysis on their writers.
 fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> Proof {
-    // First drop the transactions that the violation does not need, which renumbers the others. `true` says
-    // that at these levels a transaction must see its predecessors in the base order.
+    // At these levels, a transaction must see its predecessors in the base order.
     let reduced = minimize_core(facts, base, true, budget, |facts| {
         LevelQuery { facts, level, base }.is_violated(budget)
     });
@@ -162,7 +162,7 @@ fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: 
         cases.extend(order_cases.into_iter().map(|case| ProofCase { sources: sources.clone(), ..case }));
     }
     cases.iter_mut().for_each(|case| case.renumber(&reduced.original_ids));
-    let core = reduced.original_ids[1..].to_vec(); // without the initial transaction
+    let core = reduced.original_ids[1..].to_vec();
     Proof { core, cases, is_minimal: reduced.is_minimal, excluded_writers: reduced.excluded_writers }
 }
 
@@ -229,7 +229,7 @@ fn solve_and_validate(
             ambiguous_keys: count_ambiguous_reads(polygraph, Some(precedence)),
         },
         // These pairs and known edges cannot be satisfied together. The core has the transactions that
-        // justify the edges (a link is an edge with its reason), and each pair's writers and their readers.
+        // justify the edges, and each pair's writers and their readers.
         SolverResult::Violated { pairs, fixed_edges } => {
             let explainer = Explainer::new(polygraph, base);
             let links: Vec<u32> = fixed_edges

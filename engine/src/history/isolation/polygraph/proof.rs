@@ -1,17 +1,15 @@
 //! Builds the proof that a history violates a strong isolation level.
 //!
-//! The proof names a *core*: a few transactions that violate the level on their own. The order of their
-//! writes is unknown, so it must show a cycle for every order. Often each order that matters is forced,
-//! because its opposite would close a cycle; that is a *lemma*, and one case is enough. Otherwise the proof
-//! splits on a pair of writers:
+//! The order of the writes of a core is unknown, so the proof must show a cycle for every order. Often each
+//! order that matters is forced, and one case with lemmas is enough. Otherwise the proof splits on a pair of
+//! writers:
 //!
 //! ```text
 //! case 1: assume that T1 wrote x before T2; lemmas; a cycle
 //! case 2: assume that T2 wrote x before T1; lemmas; a cycle
 //! ```
 //!
-//! `LevelQuery::build_proof` first minimises the core, so that there are few cases. The *base order* is what
-//! the level must respect besides reads: nothing, session order, or also real time.
+//! The core is minimised first, so that there are few cases.
 //!
 //! For example, T1 and T2 both write x and y, and T3 reads x from T1 and y from T2. The proof has one case:
 //!
@@ -20,21 +18,6 @@
 //! lemma   T1 wrote y before T2, or else T1 -wr(x)-> T3 -rw(y)-> T1
 //! cycle   T1 -ww(y)-> T2 -ww(x)-> T1
 //! ```
-//!
-//! Terms:
-//!
-//! * `Facts` is a history without its values. Transactions have ids from 1, and 0 is the *initial
-//!   transaction*, which wrote the initial value of every key. `restrict` keeps some transactions, and
-//!   renumbers them in order.
-//! * A `WriteOrder` says that the transaction `earlier` wrote a key before `later` did.
-//! * The *polygraph* is the dependency graph, in which some write orders are still open. Its nodes are
-//!   *events*, the starts and commits of transactions. Its edges are called *links*, to distinguish them from
-//!   the `Edge`s between transactions that a proof shows.
-//! * A *decision* fixes a write order, and adds the links that follow from it. *Pruning* (`prune`) makes
-//!   every decision that is forced, until it finds a cycle or none is left to make.
-//! * The `Explainer` finds the decisions on which some links depend, and returns a `Justification` for each.
-//!   Its `path` of links forms a cycle with `closing`, the edge that the opposite order would add. `closing`
-//!   is `None` if the order was given rather than forced, as an assumption is. Such an order needs no lemma.
 
 use super::encoding::{DecisionReason, Polygraph, StrongLevel, WriteOrder};
 use super::explain::{Edge, EdgeKind, Explainer, Justification, Lemma};
@@ -53,7 +36,7 @@ const SMALL_CORE: usize = 6;
 /// One case of a proof: its assumptions and lemmas imply a cycle.
 #[derive(Clone, Debug)]
 pub struct ProofCase {
-    /// The assumed writer of each read whose value several transactions wrote.
+    /// The assumed source of each ambiguous read.
     pub sources: Vec<Read>,
     /// The assumed orders of writers.
     pub assumptions: Vec<WriteOrder>,
@@ -61,10 +44,8 @@ pub struct ProofCase {
     pub cycle: Vec<Edge>,
 }
 
-/// A proof that a level is violated.
 #[derive(Clone, Debug, Default)]
 pub struct Proof {
-    /// Transactions that violate the level on their own.
     pub core: Vec<u32>,
     /// Cases that cover every order of the writers involved. Empty if the budget ran out.
     pub cases: Vec<ProofCase>,
@@ -74,7 +55,6 @@ pub struct Proof {
     pub excluded_writers: Vec<ExcludedWriters>,
 }
 
-/// A history with the level and base order to check it against.
 #[derive(Clone, Copy)]
 pub struct LevelQuery<'a> {
     pub facts: &'a Facts,
@@ -83,7 +63,6 @@ pub struct LevelQuery<'a> {
 }
 
 impl LevelQuery<'_> {
-    /// Returns whether the `kept` transactions violate the level on their own.
     fn is_violated_by(&self, kept: &[u32], budget: &Budget) -> Result<bool, StopReason> {
         LevelQuery { facts: &restrict(self.facts, kept), ..*self }.is_violated(budget)
     }
@@ -110,7 +89,6 @@ impl LevelQuery<'_> {
         let facts = restrict(self.facts, &core);
         let mut cases = LevelQuery { facts: &facts, ..*self }.enumerate_cases(budget).unwrap_or_default();
         let mut original_ids = core.clone();
-        // The initial transaction keeps its id, 0.
         original_ids.insert(0, 0);
         cases.iter_mut().for_each(|case| case.renumber(&original_ids));
         Proof { core, cases, is_minimal, excluded_writers: Vec::new() }
@@ -154,8 +132,7 @@ impl LevelQuery<'_> {
                 cases.push(build_case(&polygraph, self.base, &nodes, assumptions.clone()));
                 Ok(())
             }
-            // A read of a value that several transactions wrote has no possible writer left. This branch is
-            // impossible, but has no cycle to show.
+            // This branch is impossible, but has no cycle to show.
             PruneResult::UnsatisfiableRead => Ok(()),
             PruneResult::Open { pairs, .. } => {
                 let Some(&pair) = pairs.first() else { return Ok(()) };
@@ -170,8 +147,7 @@ impl LevelQuery<'_> {
     }
 }
 
-/// Explains the cycle of events `nodes`, which pruning found under the assumptions. `true` in the call of
-/// `links_along` adds the link from the last node back to the first.
+/// Explains the cycle of events `nodes`, which pruning found under the assumptions.
 fn build_case(
     polygraph: &Polygraph,
     base: BaseOrder,
@@ -202,7 +178,6 @@ fn build_case(
 }
 
 impl ProofCase {
-    /// Replaces each transaction id `t` by `ids[t]`.
     pub fn renumber(&mut self, ids: &[u32]) {
         let renumber_edges = |cycle: &mut Vec<Edge>| {
             for edge in cycle {
@@ -222,7 +197,6 @@ impl ProofCase {
         }
     }
 
-    /// Returns whether the case uses a session or real-time edge.
     pub fn uses_base_order(&self) -> bool {
         let is_base = |edge: &Edge| matches!(edge.kind, EdgeKind::Session | EdgeKind::RealTime);
         self.cycle.iter().any(is_base) || self.lemmas.iter().any(|lemma| lemma.cycle.iter().any(is_base))

@@ -9,24 +9,14 @@
 //!
 //! T2 precedes T3, which read its y. If T1 wrote x before T2, then T3 read a version that T2 overwrote, and
 //! would precede T2 (an rw edge). That is a cycle, so T2 wrote x before T1. A decision adds edges, which may
-//! force others, so `prune` works in rounds. The pairs that stay *open* are left to the solver.
+//! force others, so `prune` works in rounds. The pairs that stay open are left to the solver.
 //!
 //! This follows Cobra (Tan et al., OSDI 2020) and PolySI (Huang et al., VLDB 2023), but does not list all
 //! pairs of a key's writers. Those of one session form a *chain*, in which each precedes the next. So the
 //! ones that are concurrent with a given writer are a range of the chain, which binary search finds.
 //!
-//! Terms:
-//!
-//! * A *polygraph* has known edges, called *links*, and a choice of order for each pair of writers of a key.
-//!   The level holds if some choices leave it acyclic. Its nodes are *events*: one for each transaction, or a
-//!   start and a commit, depending on the level.
-//! * `Polygraph::decide` fixes a `WriteOrder`. It adds a ww edge from the `earlier` writer to the `later`
-//!   one, and an rw edge from each reader of `earlier` to `later`. It skips the edges for which its last
-//!   argument is true. Parallel snapshot isolation has no rw edges (*antidependencies*).
-//! * Transaction 0 is the *initial transaction*, which wrote every key first. It heads each list of writers.
-//! * The *base order* is what the level must respect besides: nothing, sessions, or also real time.
-//! * `reach` is the transitive closure of the links at the start of a round. Links are never removed, so its
-//!   paths stay valid. The paths through new links are found in the next round.
+//! `reach` is the transitive closure of the links at the start of a round. Links are never removed, so its
+//! paths stay valid. The paths through new links are found in the next round.
 
 use std::rc::Rc;
 
@@ -38,11 +28,10 @@ use crate::history::isolation::weak::BaseOrder;
 use crate::util::budget::{Budget, StopReason};
 use crate::util::digraph::Digraph;
 
-/// The result of `prune`.
 pub enum PruneResult {
     /// A cycle of events that no choice avoids.
     Cycle(Vec<u32>),
-    /// A read of a value that several transactions wrote (an ambiguous read) has no possible writer left.
+    /// An ambiguous read has no candidate left.
     UnsatisfiableRead,
     /// The undecided pairs, and a topological order of the known edges. The order approximates the execution
     /// order, so choices that follow it are usually right.
@@ -59,7 +48,6 @@ pub struct Precedence {
 /// From then on the solver is faster.
 const MIN_PROGRESS_RATIO: usize = 1000;
 
-/// Decides forced write orders until a fixed point is reached.
 pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Result<PruneResult, StopReason> {
     let writer_chains = Rc::new(group_writers(polygraph, base));
     // The open pairs; `None` before the first round.
@@ -108,7 +96,6 @@ pub fn prune(polygraph: &mut Polygraph, base: BaseOrder, budget: &Budget) -> Res
         if polygraph.level == StrongLevel::ParallelSnapshot {
             order_visible_writers(polygraph, &writer_chains, reach, budget)?;
         }
-        // The links also rule out possible writers of ambiguous reads, and those that remain may imply edges.
         if !polygraph.facts.ambiguous_reads.is_empty()
             && !propagate_reads(polygraph, &precedence, previous.as_ref(), budget)?
         {
@@ -215,7 +202,6 @@ fn collect_open_pairs(
                 let concurrent = chain.get(begin..end).unwrap_or_default();
                 let concurrent =
                     concurrent.iter().filter(|&&later| later > earlier).map(|&later| pair_with(later));
-                // A pair needs no order if the level lets the two overlap, and neither version has a reader.
                 open_pairs.extend(concurrent.filter(|&pair| polygraph.needs_ordering(pair)));
             }
             if polygraph.has_antidependencies() && !polygraph.readers(key, earlier).is_empty() {
@@ -244,8 +230,8 @@ fn minimal_writers(polygraph: &Polygraph, reach: &Closure, key: u32, writers: &[
     minimal
 }
 
-/// Applies the rule of parallel snapshot isolation: every writer visible to a reader precedes the version
-/// that it read. A writer is *visible* if a path leads from it to the reader.
+/// Applies the rule of parallel snapshot isolation: every writer from which a path leads to a reader is
+/// visible to it, and so precedes the version that it read.
 ///
 /// If R read x from W, and another writer V of x is visible to R, then V wrote x before W. Otherwise R would
 /// have read the newer version of V. It is enough to order the last visible writer of each chain, since the

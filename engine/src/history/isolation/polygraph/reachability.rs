@@ -2,17 +2,8 @@
 //! constant time.
 //!
 //! It has two representations. A bit matrix needs one bit for each pair of nodes, so 100,000 nodes take 1.25
-//! GB. But if the level respects session order, each session is a *chain*: a path through the graph. The
-//! nodes of a chain that reach a given node are then a prefix of it, and a count per chain, a vector clock,
-//! is enough. With 10 sessions that takes about 4 MB. `Closure::new` chooses the smaller one.
-//!
-//! A *polygraph* has the dependencies between transactions that are known, and choices of further edges. Its
-//! nodes are *events*. A transaction has one, or for some isolation levels two: its start and then its
-//! commit. There may also be auxiliary nodes, which encode real-time order and belong to no chain.
-//! Transaction 0 wrote the initial values.
-//!
-//! For example, if the first two nodes of chain 1 reach b, entry 1 of b's row is 2. The node at position p of
-//! that chain, counted from 0, then reaches b exactly if p < 2.
+//! GB. But if the level respects session order, each session is a path through the graph, and a vector clock
+//! per node is enough. With 10 sessions that takes about 4 MB. `Closure::new` chooses the smaller one.
 
 use super::encoding::Polygraph;
 use crate::history::isolation::vector_clocks::{ChainPosition, compute_vector_clocks};
@@ -32,8 +23,7 @@ pub enum Closure {
 impl Closure {
     /// Computes the closure of a DAG from a topological order.
     ///
-    /// `graph` has the known edges. `base` is the order that the level respects besides the dependencies.
-    /// Unless it is `None`, it includes session order, so that the sessions are paths in `graph`.
+    /// Unless `base` is `None`, the sessions must be paths in `graph`.
     pub fn new(
         polygraph: &Polygraph,
         base: BaseOrder,

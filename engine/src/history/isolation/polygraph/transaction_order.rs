@@ -1,5 +1,5 @@
-//! The order of transactions that is known without any choice: the *base order* (sessions, and perhaps real
-//! time), and each writer before the transactions that are known to have read from it.
+//! The order of transactions that is known without any choice: the base order, and each writer before the
+//! transactions that are known to have read from it.
 
 use std::rc::Rc;
 

@@ -1,13 +1,11 @@
-//! Narrows the possible writers of *ambiguous reads*, those of a value that several transactions wrote, for
-//! the weak levels: from read committed to causal consistency.
+//! Narrows the candidates of ambiguous reads for the weak levels: from read committed to causal consistency.
 //!
 //! ```text
 //! one session:   T1: w(x, 1)   T2: r(x) = 1   T3: w(x, 1)
 //! ```
 //!
-//! T3 follows the read, so only T1 remains. The read is then *resolved*: it moves from `ambiguous_reads` to
-//! `reads`. A writer is *visible* to a read if the level requires the read to see that write or a later one,
-//! which rules out the writers before it.
+//! T3 follows the read, so only T1 remains. The read is then resolved: it moves from `ambiguous_reads` to
+//! `reads`. A writer that is visible to the read also rules out the writers before it.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -26,10 +24,8 @@ pub struct NarrowedFacts {
     pub writers: Vec<Vec<u32>>,
 }
 
-/// Removes the candidate writers that a weak level rules out.
-///
 /// Returns `None` if the level is violated: a read has no writer left, or every choice of writers gives a
-/// cycle. Otherwise the caller searches the remaining choices, starting with the most likely writers.
+/// cycle.
 pub fn narrow_candidates(
     facts: &Facts,
     level: WeakLevel,

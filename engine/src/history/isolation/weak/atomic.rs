@@ -6,16 +6,10 @@
 //! T2: r(x) = nil, r(y) = 1
 //! ```
 //!
-//! T2 read y from T1, so T1 is *visible* to all of T2's reads. Yet T2 read x from the initial transaction, so
-//! T1 must have committed before that. `saturate` emits this edge, and the caller finds that it closes a
-//! cycle.
+//! T2 read y from T1, so T1 is visible to all of T2's reads. Yet T2 read x from the initial transaction, so
+//! T1 must have committed before that, which is a cycle.
 //!
-//! A transaction is also visible if it precedes the reader in the *base order*: in its session or, if the
-//! level says so, in real time.
-//!
-//! In `Facts`, transactions and keys are numbered, and transaction 0 is the initial one. A `Read` has its
-//! `reader`, its `key`, and the `writer` whose version it saw. `facts.writers` lists the writers of each key,
-//! without 0, and `WrittenKeys` the keys of each writer. An edge t2 -> t1 means that t2 commits before t1.
+//! A transaction is also visible if it precedes the reader in the base order.
 
 use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys};
 use crate::history::isolation::facts::Read;
@@ -31,11 +25,8 @@ struct FirstRead {
     index: u32,
 }
 
-/// Emits t2 -> t1 whenever a transaction read a key from t1, and t2 is another writer of that key that is
-/// visible to it. The reader got t1's version although it saw t2, so t1 must have overwritten t2's.
-///
-/// The first loop handles each t2 that the reader read from, in O(n^1.5) for a history of size n. The calls
-/// after it handle each t2 that precedes the reader in the base order.
+/// The first loop handles the writers that a reader read from, in O(n^1.5) for a history of size n. The calls
+/// after it handle its predecessors in the base order.
 pub fn saturate(
     facts: &Facts,
     written_keys: &WrittenKeys,
@@ -54,7 +45,6 @@ pub fn saturate(
             first_reads[reads[index as usize].key as usize] = FirstRead { reader, index };
         }
         for read in reads {
-            // The initial transaction precedes all others anyway, so it needs no edges.
             if read.writer != 0 && last_readers[read.writer as usize] != reader {
                 last_readers[read.writer as usize] = reader;
                 emit_for_visible_writer(reads, read.writer, &first_reads, written_keys, sink);
@@ -138,8 +128,6 @@ fn emit_for_sessions(
 /// 6 to 8         an edge, if the loop gets this far
 /// 1 to 3         the loop ends: real time already orders this writer and all earlier ones before 5
 /// ```
-///
-/// The initial transaction has the times `i64::MIN`. An indeterminate one completes at `i64::MAX`.
 fn emit_for_real_time(facts: &Facts, budget: &Budget, sink: &mut impl EdgeSink) -> Result<(), StopReason> {
     // Per key: the (completion, writer) of its writers, earliest first.
     let completions: Vec<Vec<(i64, u32)>> = facts

@@ -1,16 +1,10 @@
-//! The *base order* of an isolation level: what the commit order must respect, whatever the transactions
-//! read.
+//! The base order of an isolation level: what the commit order must respect, whatever the transactions read.
 //!
 //! For example, serializability has none, strong session serializability has session order, and strict
 //! serializability also has real time: a transaction precedes those that were invoked after it completed.
-//!
-//! In `Facts`, the `count` transactions are numbered from 0, which stands for the initial state and needs no
-//! edges here. `invoked` and `returned` are their positions in time. `returned` is `i64::MAX` for an
-//! *indeterminate* transaction, which may take effect at any later time, and so precedes no other.
 
 use super::{EdgeReason, EdgeSink, Facts};
 
-/// The order that a variant of a level must respect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BaseOrder {
     None,
@@ -20,7 +14,6 @@ pub enum BaseOrder {
 }
 
 impl BaseOrder {
-    /// Returns this order, strengthened to include session order.
     pub fn with_sessions(self) -> BaseOrder {
         if self == BaseOrder::None { BaseOrder::Sessions } else { self }
     }
@@ -36,11 +29,8 @@ pub fn emit_base_edges(facts: &Facts, base: BaseOrder, sink: &mut impl EdgeSink)
         for session in &facts.sessions {
             session.windows(2).for_each(|pair| sink.add_edge(pair[0], pair[1], EdgeReason::Session));
         }
-        // An indeterminate transaction follows its process's earlier ones, but does not precede the later
-        // ones. So it has a session of its own, and `branches` has the edge from its predecessor.
         facts.branches.iter().for_each(|&(before, after)| sink.add_edge(before, after, EdgeReason::Session));
     }
-    // Without `has_real_time`, the positions of different sessions are not comparable.
     if base == BaseOrder::RealTime && facts.has_real_time {
         emit_real_time_edges(facts, sink)
     } else {

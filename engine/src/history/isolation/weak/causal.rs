@@ -6,17 +6,12 @@
 //! T3: r(y) = 1, r(x) = nil
 //! ```
 //!
-//! A transaction's *causal past* is all that reaches it through reads-from and the base order (session order,
-//! and perhaps real time). T1 is in that of T3, by way of T2. Yet T3 read x from the initial transaction, so
-//! T1 must have committed before the initial transaction. `saturate` emits this edge. The initial transaction
-//! precedes all others, so the caller finds a cycle.
+//! A transaction's causal past is all that reaches it through reads-from and the base order. T1 is in that of
+//! T3, by way of T2. Yet T3 read x from the initial transaction, so T1 must have committed before the initial
+//! transaction, which is a cycle.
 //!
 //! A causal past has a prefix of each session, so it is stored as a vector clock. Of a session's writers in
 //! it, only the last needs an edge, since the others precede that one.
-//!
-//! `Facts` is the history without its values. Transactions are numbered, and 0 is the initial one. Each
-//! `Read` names its `key`, its `reader`, and the `writer` whose version it returned. `facts.writers` lists
-//! the transactions that wrote each key.
 
 use super::base::emit_base_edges;
 use super::{BaseOrder, Budget, EdgeReason, EdgeSink, Facts, StopReason};
@@ -28,8 +23,7 @@ use crate::util::digraph::Digraph;
 /// the reader but not t1. Emits nothing if the causal order is cyclic, because its own edges then show the
 /// violation.
 ///
-/// The reader has t2 in its past and still read from t1, so t1 must have overwritten t2. If t2 causally
-/// precedes t1, the causal order has that edge already.
+/// If t2 causally precedes t1, the causal order has that edge already.
 pub fn saturate(
     facts: &Facts,
     base: BaseOrder,
@@ -65,7 +59,6 @@ pub fn build_causal_graph(facts: &Facts, base: BaseOrder) -> Digraph {
     let mut edges = Vec::with_capacity(facts.reads.len() + 2 * facts.count);
     let node_count =
         emit_base_edges(facts, base, &mut |before, after, _: EdgeReason| edges.push((before, after)));
-    // The initial transaction precedes all others in any case, so a read from it adds no edge.
     edges.extend(facts.reads.iter().filter(|read| read.writer != 0).map(|read| (read.writer, read.reader)));
     Digraph::new(node_count, &edges)
 }

@@ -6,23 +6,21 @@
 //! bob:  T3: r(y) = 2, r(x) = 1
 //! ```
 //!
-//! T3 read from T2, so T2 is *visible* to it. T2 wrote x too, but T3 got T1's version, so T2 must have
+//! T3 read from T2, so T2 is visible to it. T2 wrote x too, but T3 got T1's version, so T2 must have
 //! committed before T1. Session order says the opposite, so there is a cycle.
 //!
 //! That is the only rule: if a transaction reads a key from T1, and another writer T2 of that key is visible
 //! to it, then T2 commits before T1. The levels differ in what is visible. Adding all such edges is called
-//! *saturation*, which `monotonic`, `atomic` and `causal` do for their levels. A level holds exactly if there
-//! is no cycle of these edges, reads-from, the known order of writes and the *base order* (`base`): nothing,
-//! session order, or also real time. `witness` explains a cycle.
-//!
-//! Transaction 0 wrote the initial values. It precedes all others, so an edge into it is a cycle by itself.
+//! *saturation*. A level holds exactly if there is no cycle of these edges, reads-from, the known order of
+//! writes and the base order. An edge into the initial transaction is a cycle by itself, so edges from it are
+//! left out.
 //!
 //! This follows "AWDIT: An Optimal Weak Database Isolation Tester" (Møldrup and Pavlogiannis, PLDI 2025),
 //! with the axioms of Biswas and Enea (OOPSLA 2019).
 //!
-//! The input is `Facts`: the `count` transactions by number, their sessions, the writer that each read saw,
-//! and what is known of the order of each key's versions. A *witness* is a cycle with the reason for each
-//! edge. A `Budget` limits time and memory; when it runs out, the error is a `StopReason`.
+//! * `base`: the edges of the base order.
+//! * `monotonic`, `atomic`, `causal`: saturation for each level.
+//! * `witness`: finds the reason for each edge of a cycle.
 
 mod atomic;
 mod base;
@@ -75,11 +73,7 @@ pub enum EdgeReason {
     Unknown,
 }
 
-/// A consumer of edges.
-///
-/// The nodes below `Facts::count` are transactions. The others stand for points in real time: an edge for
-/// each pair of transactions that real time orders would take quadratic space, so those edges lead through a
-/// chain of such nodes.
+/// A consumer of edges. The nodes from `Facts::count` on are not transactions, but points in real time.
 pub trait EdgeSink {
     fn add_edge(&mut self, before: u32, after: u32, reason: EdgeReason);
 }
@@ -134,11 +128,8 @@ pub fn find_disjoint_cycles(
     witness::explain_cycles(facts, level, base, budget, &cycles)
 }
 
-/// Returns a cycle over a minimal violating subset of the transactions in `core`.
-///
-/// `restrict` gives the facts of a history that has only some transactions. It drops constraints and adds
-/// none, so its violations are real. Returns `None` if the budget runs out, or if `core` does not violate the
-/// level on its own.
+/// Returns a cycle over a minimal violating subset of the transactions in `core`. Returns `None` if the
+/// budget runs out, or if `core` does not violate the level on its own.
 fn minimize_witness(
     facts: &Facts,
     level: WeakLevel,
@@ -155,8 +146,7 @@ fn minimize_witness(
     let core_facts = restrict(facts, &core);
     let nodes = find_cycle(&core_facts, level, base, budget).ok()??;
     let mut steps = witness::explain_cycles(&core_facts, level, base, budget, &[nodes]).ok()?.pop()?;
-    // `restrict` has numbered the kept transactions from 1, in order, and 0 is still the initial one. So with
-    // `core` = [0, 4, 9], the new number 2 stands for `core[2]`, transaction 9.
+    // `restrict` has numbered the kept transactions from 1, in order.
     core.sort_unstable();
     core.insert(0, 0);
     steps.iter_mut().for_each(|step| step.renumber(&core));
@@ -207,8 +197,7 @@ fn emit_edges(
     budget: &Budget,
     sink: &mut impl EdgeSink,
 ) -> Result<usize, StopReason> {
-    // Causal consistency includes session order by definition. Edges from transaction 0 are left out: they
-    // could only close a cycle with an edge into 0, and the callers look for those separately.
+    // Causal consistency includes session order by definition.
     let node_count =
         emit_base_edges(facts, if level == WeakLevel::Causal { base.with_sessions() } else { base }, sink);
     for read in facts.reads.iter().filter(|read| read.writer != 0) {

@@ -6,14 +6,9 @@
 //! T2: r(y) = 1, r(x) = nil
 //! ```
 //!
-//! The *initial transaction*, number 0, writes the initial values and precedes all others. T2 has read from
-//! T1, so it must see T1's write of x or a later one. But it then reads x from the initial transaction. So T1
-//! must have committed before the initial transaction. `saturate` emits this edge, and the caller finds that
-//! it closes a cycle. With the two reads in the other order, there is no edge.
-//!
-//! `Facts` has the `count` of transactions, the `writers` of each key, and each transaction's reads in
-//! program order. A `Read` has its `reader`, its `key`, the `writer` of the value, and the `position` of its
-//! operation in the reader. One operation may read several keys, and those reads are unordered.
+//! T2 has read from T1, so it must see T1's write of x or a later one. But it then reads x from the initial
+//! transaction. So T1 must have committed before the initial transaction, which is a cycle. With the two
+//! reads in the other order, there is no edge. The reads of one multi-key operation are unordered.
 
 use super::{Budget, EdgeReason, EdgeSink, Facts, StopReason, WrittenKeys};
 use crate::history::isolation::facts::Read;
@@ -49,7 +44,6 @@ pub fn saturate(
         let mut end = reads.len();
         for batch in reads.chunk_by(|a, b| a.position == b.position).rev() {
             let begin = end - batch.len();
-            // The initial transaction precedes all others anyway, so reads from it need no edges.
             for (read, index) in batch.iter().zip(begin as u32..).filter(|(read, _)| read.writer != 0) {
                 // The first read from a writer covers all keys that it wrote, as explained above. A later
                 // read from it only continues the chain of edges between consecutive reads of its own key.

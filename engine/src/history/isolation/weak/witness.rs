@@ -1,12 +1,6 @@
 //! Builds the witness of a violation of a weak isolation level: a cycle of transactions, with a reason for
 //! each edge.
 //!
-//! An edge means that one transaction must commit before another. Each `WeakLevel` says which transactions
-//! are *visible* to a reader, so that the reader must not return an older version than theirs. The *base
-//! order*, `base`, is what the commit order must respect besides reads: nothing, session order, or also real
-//! time. Causal consistency always includes session order. `Facts` is the history, with the writer of each
-//! read.
-//!
 //! The check that found the cycle keeps only the ends of its edges, to save memory. So `explain_cycles` has
 //! `emit_edges` generate all edges again, and keeps the simplest reason for those of the cycle. For the cycle
 //! of T1 and T2, the result may be:
@@ -17,10 +11,7 @@
 //!            visibility path: T2 -> T3, ReadsFrom y
 //! ```
 //!
-//! The graph's nodes below `Facts::count` are transactions. The others are points in time: if T1 completed
-//! before T2 was invoked, a path leads from T1 through such nodes to T2. A witness shows that path as one
-//! `RealTime` edge. Transaction 0 wrote the initial values. It precedes all others, so an edge from it needs
-//! no reason and is left out.
+//! A path through the auxiliary nodes of real time is shown as one `RealTime` edge.
 
 use super::causal::build_causal_graph;
 use super::{BaseOrder, Budget, EdgeReason, Facts, StopReason, WeakLevel, emit_edges};
@@ -48,7 +39,6 @@ impl CommitEdge {
         [self.source, self.target, reader].into_iter().chain(path).collect()
     }
 
-    /// Replaces each transaction id `t` by `ids[t]`.
     pub fn renumber(&mut self, ids: &[u32]) {
         (self.source, self.target) = (ids[self.source as usize], ids[self.target as usize]);
         if let EdgeReason::Overwritten { reader, .. } = &mut self.reason {
@@ -70,7 +60,6 @@ pub fn explain_cycles(
         return Ok(Vec::new());
     }
     let reasons = find_reasons(facts, level, base, budget, cycles)?;
-    // This graph has the edges of reads-from and of the base order. Visibility paths are searched in it.
     let causal_graph =
         build_causal_graph(facts, if level == WeakLevel::Causal { base.with_sessions() } else { base });
     let explain = |nodes: &Vec<u32>| {
@@ -99,7 +88,6 @@ pub fn unexplained_cycle(facts: &Facts, nodes: &[u32]) -> Vec<CommitEdge> {
 /// The simplest reason found so far for each (source, target) of the cycles.
 type Reasons = FastMap<(u32, u32), Option<EdgeReason>>;
 
-/// Returns the simplest reason for each edge of the cycles.
 fn find_reasons(
     facts: &Facts,
     level: WeakLevel,
@@ -194,7 +182,6 @@ fn add_visibility_path(
 
 /// Returns the reason why `from` is directly visible to `to`, if there is one.
 fn direct_reason(facts: &Facts, base: BaseOrder, from: u32, to: u32) -> Option<EdgeReason> {
-    // The reads are sorted by reader.
     let start = facts.reads.partition_point(|read| read.reader < to);
     let reads = facts.reads[start..].iter().take_while(|read| read.reader == to);
     if let Some(read) = reads.into_iter().find(|read| read.writer == from) {
@@ -204,8 +191,6 @@ fn direct_reason(facts: &Facts, base: BaseOrder, from: u32, to: u32) -> Option<E
         let position_of = |txn: u32| session.iter().position(|&other| other == txn);
         position_of(from).zip(position_of(to)).is_some_and(|(a, b)| a < b)
     });
-    // A transaction of unknown outcome need not precede the later ones of its process. So it may have a
-    // session of its own, and `branches` then has the edge to it from its predecessor in the process.
     if base != BaseOrder::None && (same_session || facts.branches.contains(&(from, to))) {
         return Some(EdgeReason::Session);
     }

@@ -1,9 +1,8 @@
 //! Lazy clause generation: refutes a complete assignment whose graph is acyclic, but whose order still
 //! violates the level. That is rare, so these clauses and their variables are created on demand.
 //!
-//! An *ambiguous read* is one of a value that several transactions wrote. Those are its *candidates*, and the
-//! one that it reads from is its *source*. Suppose that T1 and T2 wrote x = 1, T3 wrote x = 2, and T4 read
-//! x = 1. In the order T2, T1, T3, T4, the read would get 2. Every valid order satisfies these clauses:
+//! Suppose that T1 and T2 wrote x = 1, T3 wrote x = 2, and T4 read x = 1. In the order T2, T1, T3, T4, the
+//! read would get 2. Every valid order satisfies these clauses:
 //!
 //! ```text
 //! T1 is the source, or T2 is                                  added once, by `select_source`
@@ -73,10 +72,9 @@ impl PolygraphSolver<'_, '_> {
 
     /// Returns clauses for the reads that miss a newer visible version, under parallel snapshot isolation.
     ///
-    /// At this level, each transaction is one node, and a writer is *visible* to a reader if a path leads
-    /// from the writer to the reader. A read of the version of `older` is stale if there are paths from
-    /// `older` to `newer` and from `newer` to the reader, where `newer` is another writer of the key. The
-    /// initial version, that of transaction 0, is older than all others, and needs no path.
+    /// At this level, each transaction is one node. A read of the version of `older` is stale if there are
+    /// paths from `older` to `newer` and from `newer` to the reader, where `newer` is another writer of the
+    /// key. The initial version is older than all others, and needs no path.
     fn refute_stale_reads(&mut self, budget: &Budget) -> Result<LazyClauses, StopReason> {
         const MAX_CLAUSES: usize = 2000;
         let polygraph = self.polygraph;

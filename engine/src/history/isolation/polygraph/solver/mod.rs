@@ -14,13 +14,10 @@
 //! history is usually solved without conflicts. This is VeriStrong's order-guided polarity (VLDB 2026), with
 //! a dynamic order instead of a fixed one.
 //!
-//! The nodes are *events*: the `start` of a transaction, at which it reads, and its `commit`. The *known* (or
-//! *fixed*) edges hold in every solution.
-//!
-//! An acyclic graph is not always enough. If T1 and T2 both wrote x = 1, a read of x = 1 is *ambiguous*: its
-//! writer is unknown, so it adds no edges, and an order may put x = 2 right before it. `lazy_clauses` checks
-//! each complete assignment for such wrong reads, and adds clauses that exclude them. Only those clauses use
-//! the variables `Source` and `Events`.
+//! An acyclic graph is not always enough. If T1 and T2 both wrote x = 1, a read of x = 1 is ambiguous, so it
+//! adds no edges, and an order may put x = 2 right before it. `lazy_clauses` checks each complete assignment
+//! for such wrong reads, and adds clauses that exclude them. Only those clauses use the variables `Source`
+//! and `Events`.
 
 mod lazy_clauses;
 
@@ -38,7 +35,6 @@ pub enum SolverResult {
     Holds { order: Vec<u32> },
     /// Unsatisfiable. The pairs and fixed edges form an unsatisfiable core.
     Violated { pairs: Vec<WriteOrder>, fixed_edges: Vec<(u32, u32)> },
-    /// The budget ran out.
     Stopped { stop: StopReason, conflicts: u64, open_pairs: usize },
 }
 
@@ -56,11 +52,9 @@ enum Variable {
 /// A SAT solver, and the graph that its current assignment implies.
 struct PolygraphSolver<'a, 'b> {
     polygraph: &'a Polygraph<'b>,
-    /// The order of sessions or of real time that the level requires. Its edges are among the known ones.
     base: BaseOrder,
     /// Reachability over the edges that were known before the search.
     precedence: &'a Precedence,
-    /// The meaning of each variable of `sat`.
     variables: Vec<Variable>,
     /// The variable of each event pair, keyed with the smaller event first.
     event_variables: FastMap<(u32, u32), u32>,
@@ -105,8 +99,7 @@ pub fn solve(
     match solver.run(budget) {
         Ok(true) => SolverResult::Holds { order: solver.order.nodes() },
         Ok(false) => {
-            // The pairs are the first variables. `in_conflict` marks those that occurred in a conflict or an
-            // added clause.
+            // The pairs are the first variables.
             let core = pairs.iter().zip(&solver.sat.in_conflict).filter(|(_, in_conflict)| **in_conflict);
             let pairs = core.map(|(pair, _)| *pair).collect();
             SolverResult::Violated {
