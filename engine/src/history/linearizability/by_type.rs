@@ -7,14 +7,9 @@
 //! 2    x    read() -> nil   5        6
 //! ```
 //!
-//! Each key is an *object* of its own. `partition_by_key` makes one `ObjectHistory` of rows 0 and 2, and
-//! another of row 1. `ObjectHistory::check` then finds that x is violated and accepts y. This is valid
-//! because a history is linearizable exactly if the history of each object is.
-//!
-//! Keys and values are *codes*: integers that are equal exactly if the values are. `NIL` is the code of "no
-//! value". A function's *role* is what it does, in terms that all data types share: a `Put` writes or
-//! inserts, a `Take` removes, a `Read` returns a value or tests for it, and a `Scan` returns a whole set. A
-//! *witness* is a part of the history that shows a violation.
+//! `partition_by_key` makes one `ObjectHistory` of rows 0 and 2, and another of row 1. `ObjectHistory::check`
+//! then finds that x is violated and accepts y. This is valid because a history is linearizable exactly if
+//! the history of each object is.
 
 pub use super::collections::{Compounds, Discipline};
 use super::history::{CodeIds, Operation, Response, Role, assign_positions};
@@ -23,17 +18,14 @@ use super::witness::{self, Checker, Grouping, HasTime, Witness};
 use super::{collections, grouping, registers};
 use crate::history::reading::NIL;
 
-/// The data type, which selects the algorithm.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DataType {
     Register,
-    /// A queue, stack, bag or priority queue. The `Discipline` says which.
     Collection(Discipline),
     Set,
     Lock,
 }
 
-/// The parameters of a check.
 pub struct CheckOptions<'a> {
     pub data_type: DataType,
     /// Per function: its role, or `None` if the data type does not support it.
@@ -49,19 +41,18 @@ pub struct CheckOptions<'a> {
     pub compounds: Compounds<'a>,
 }
 
-/// A recorded operation that took effect or may have. Its key, argument and result are codes.
+/// A recorded operation that took effect or may have.
 #[derive(Clone, Copy)]
 pub struct HistoryRow {
-    /// The row's index in the history.
+    /// Its index in the history.
     pub number: u32,
     /// An index into `CheckOptions::roles`.
     pub function: u16,
-    /// Whether it never completed, so that `result` means nothing.
     pub is_pending: bool,
     pub key: i64,
     pub argument: i64,
     pub result: i64,
-    /// Positions among the events of the whole history. `returned` is `i64::MAX` if it is pending.
+    /// Event positions in the whole history.
     pub invoked: i64,
     pub returned: i64,
 }
@@ -118,8 +109,7 @@ pub fn partition_by_key(
 /// others      read(), take() -> x     x          anything
 /// ```
 ///
-/// The response `Done` is a completion whose result is not a Boolean. The positions are left 0, for
-/// `assign_positions` to fill in.
+/// The event positions are left 0, for `assign_positions` to fill in.
 fn decode_operation(row: &HistoryRow, options: &CheckOptions) -> Option<Operation> {
     let role = options.roles.get(usize::from(row.function)).copied().flatten()?;
     let response = match row.result {
@@ -151,7 +141,7 @@ impl ObjectHistory {
         self.operations.len()
     }
 
-    /// Checks whether the object's history is linearizable. `has_time` returns false after the time limit.
+    /// `has_time` returns false after the time limit.
     pub fn check(&mut self, options: &CheckOptions, has_time: HasTime) -> ObjectResult {
         if let Some((reason, row)) = self.unsupported {
             return ObjectResult::NotApplicable(reason, vec![row]);
@@ -166,14 +156,11 @@ impl ObjectHistory {
             DataType::Lock => collections::check_lock(operations),
             DataType::Collection(discipline) => collections::check(operations, discipline),
         };
-        // A witness is minimised by removing operations, but removing only `enqueue(a)` would make the
-        // dequeue of `a` a false violation. So a grouping says which operations must be removed together.
         let grouping: Option<Grouping> = match options.data_type {
             DataType::Register => Some(grouping::group_register),
             DataType::Set if self.operations.iter().all(|o| o.role != Role::Scan) => {
                 Some(grouping::group_set)
             }
-            // Without groups, the witness is not minimised by removing operations.
             DataType::Set | DataType::Lock => None,
             DataType::Collection(_) => Some(grouping::group_collection),
         };
@@ -191,7 +178,6 @@ impl ObjectHistory {
     }
 }
 
-/// The result of `ObjectHistory::check`.
 pub enum ObjectResult {
     Accepted,
     Violated(Witness),

@@ -11,10 +11,7 @@
 //! Removing only `enqueue(a)` would leave a dequeue of a value that was never inserted, a violation that the
 //! history does not have. So all operations on `a` are kept or removed together.
 //!
-//! Each function takes the operations of one object, and returns the group of each. A *put* inserts a value,
-//! and a *take* removes one. An operation is *pending* if it never returned, and so may or may not have taken
-//! effect. Its `value` is the one that it inserted, wrote or returned, as an integer *code*; `NIL` is the
-//! code of an empty result. A *witness* is a small part of the history that is a violation by itself.
+//! Each function takes the operations of one object, and returns the group of each.
 
 use super::history::{CodeIds, Operation, Role};
 use crate::history::reading::NIL;
@@ -58,8 +55,7 @@ pub fn group_set(operations: &[Operation]) -> Vec<u32> {
 /// Makes one group per set of values connected by compare-and-sets, and one per failed compare-and-set.
 ///
 /// For example, `cas(1, 2)` joins the operations on 1 with those on 2: it needs the write of 1, and the reads
-/// of 2 need it. Its `expected` is 1, and its `value` is 2. A failed compare-and-set writes nothing, so no
-/// other operation depends on it.
+/// of 2 need it. A failed compare-and-set writes nothing, so no other operation depends on it.
 pub fn group_register(operations: &[Operation]) -> Vec<u32> {
     let mut code_ids = CodeIds::default();
     // A union-find structure over the values. `find_root` returns the root of a value's set, after attaching
@@ -98,7 +94,6 @@ pub fn group_register(operations: &[Operation]) -> Vec<u32> {
 /// Numbers the groups from 0, in order of first use.
 #[derive(Default)]
 struct GroupIds {
-    /// Numbers the distinct codes from 0, in order of first use.
     code_ids: CodeIds,
     /// The group of each id in `code_ids`.
     code_groups: Vec<u32>,
@@ -106,7 +101,6 @@ struct GroupIds {
 }
 
 impl GroupIds {
-    /// Returns the group of the value with this code.
     fn for_code(&mut self, code: i64) -> u32 {
         let code_id = self.code_ids.intern(code);
         if code_id == self.code_groups.len() {
@@ -116,7 +110,6 @@ impl GroupIds {
         self.code_groups[code_id]
     }
 
-    /// Returns a new group.
     fn allocate(&mut self) -> u32 {
         self.next += 1;
         self.next - 1

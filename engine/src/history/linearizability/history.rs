@@ -1,7 +1,7 @@
 //! The input of the type-specific linearizability checks: the operations of one object, such as one register.
 //!
 //! The algorithms index arrays by time. So `assign_positions` replaces the times of an object's invocations
-//! and completions by *positions*, which count those events from 1:
+//! and completions by event positions, which count those events from 1:
 //!
 //! ```text
 //! times         positions
@@ -9,9 +9,6 @@
 //! 200 to 300    2 to 3
 //! 400, pending  5 to OPEN
 //! ```
-//!
-//! An operation is *pending* if it never completed. Values are *codes*: integers that are equal exactly if
-//! the values are. `NIL` is the code of nil.
 
 use crate::util::hashing::FastMap;
 
@@ -32,7 +29,6 @@ pub enum Role {
     Scan,
 }
 
-/// The response that the client received.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Response {
     /// There was no response: the operation may or may not have taken effect.
@@ -47,7 +43,7 @@ pub enum Response {
 /// An operation that took effect or may have; 40 bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
-    /// Row in the history.
+    /// The history row.
     pub row: u32,
     /// Positions among the object's events, from 1. All are distinct, except for `OPEN`.
     pub invoked: u32,
@@ -98,7 +94,6 @@ impl CodeIds {
         CodeIds { ids, codes: Vec::with_capacity(count) }
     }
 
-    /// Returns the id of a code, assigning one if it is new.
     pub fn intern(&mut self, code: i64) -> usize {
         let next = self.codes.len() as u32;
         let id = *self.ids.entry(code).or_insert(next);

@@ -1,15 +1,24 @@
 //! Checks linearizability: each operation must appear to take effect at one point between its invocation and
 //! its completion.
 //!
-//! Python first tries `by_type`, which takes near-linear time for the common data types:
+//! Python first tries the algorithms of the common data types, which take near-linear time. They have
+//! preconditions, such as that no value is written twice. If one is not met, or the data type is another,
+//! Python calls the general search.
 //!
-//! 1. `by_type` splits the rows by key, and converts them to the operations of `history`.
-//! 2. `registers` or `collections` checks each key, and returns a `verdict`.
-//! 3. For a violation, `witness` removes the operations that it does not need, in the groups of `grouping`.
+//! * `by_type`: splits the history by key, and chooses the algorithm.
+//! * `history`, `verdict`: the input and the result of the algorithms.
+//! * `registers`, `collections`: the algorithms.
+//! * `witness`: removes the operations that a violation does not need, in the groups of `grouping`.
+//! * `search`: works for any sequential specification, but can take exponential time.
 //!
-//! Those algorithms have preconditions, such as that no value is written twice. If one is not met, or the
-//! data type is another, Python calls `search`. That works for any sequential specification, but can take
-//! exponential time.
+//! Terms:
+//!
+//! * Each key is an *object* of its own. An operation is *open* between its invocation and its completion.
+//! * A *put* writes or inserts a value, a *take* removes one, and a *read* leaves it in place (see `Role`).
+//! * An *observer* of a value is a completed operation that returned it, or a successful compare-and-set that
+//!   expected it.
+//! * Outside `search`, event positions count the events of one object, from 1. An `op_index` is an index into
+//!   that object's operations; a verdict cites history rows instead.
 
 pub mod by_type;
 mod collections;

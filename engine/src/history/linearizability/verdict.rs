@@ -3,22 +3,8 @@
 //! A violation is a `Rule` with the rows of the history that break it. For example, if row 0 enqueues a value
 //! and rows 1 and 2 both dequeue it, the verdict is `Violated(Rule::TakenTwice, vec![1, 2])`.
 //!
-//! A *put* writes or inserts a value, and a *take* removes one. An *observer* of a value is a read or take
-//! that returned it. The *zone* of a register's value lies between the first completion and the last
-//! invocation of the operations on it. If the completion comes first, the zone is *forward*, and the register
-//! must have the value throughout. Otherwise it is *backward*, and the register must have the value at some
-//! point in it. For example:
-//!
-//! ```text
-//! write(1) from 0 to 2, read -> 1 from 5 to 7     the forward zone 2 to 5
-//! write(2) from 3 to 4                            the backward zone 3 to 4
-//! ```
-//!
-//! The register must be 1 from 2 to 5, but also 2 at some time from 3 to 4, so this violates `Rule::Inside`.
-//!
-//! A *row* is the index of an operation. Below, "Rows" lists the cited operations in their order, and "the
-//! first completion" there means the operation that completes first. A *whole-set read* returns all elements
-//! of a set.
+//! Below, "Rows" lists the cited operations in their order, and "the first completion" there means the
+//! operation that completes first. Zones are explained in `registers`.
 
 /// The rule that a history violates. Python selects the explanation by these numbers, so they must not
 /// change.
@@ -100,10 +86,9 @@ pub enum Unsupported {
 /// The verdict for one object, with the history rows involved.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// The object's history is linearizable.
     Accepted,
     Violated(Rule, Vec<u32>),
-    /// The algorithm cannot decide it, so the general search over all orders of the operations must.
+    /// The algorithm cannot decide it, so the general search must.
     NotApplicable(Unsupported, Vec<u32>),
 }
 

@@ -1,4 +1,4 @@
-//! Builds a *witness* for a non-linearizable history of one object: a few of its operations that are not
+//! Builds a witness for a non-linearizable history of one object: a few of its operations that are not
 //! linearizable by themselves.
 //!
 //! ```text
@@ -16,15 +16,8 @@
 //! 1. It finds the shortest prefix that is violating. Operations that complete after the prefix become
 //!    pending.
 //! 2. It removes groups of operations, such as all those on one value, while the violation remains.
-//! 3. It restores the completions that step 1 cut off, and adds the other updates of the remaining values, so
-//!    that the witness shows what happened to them.
-//!
-//! A *put* writes or inserts a value, and a *take* removes one. A *position* is the rank of an invocation or
-//! completion; `OPEN` is the completion position of a pending operation.
-//!
-//! A *row* is the index of an operation in the whole history. The checker reports a violation as the `Rule`
-//! that is broken, with the rows that break it. Values are integer codes, and `NIL` is the code of an empty
-//! result.
+//! 3. It restores the completions that stage 1 cut off, and adds the other updates of the remaining values,
+//!    so that the witness shows what happened to them.
 
 use super::grouping::ALWAYS_KEPT;
 use super::history::{OPEN, Operation, Response, Role, assign_positions};
@@ -42,19 +35,13 @@ const SELECTIONS_PER_CHECK: usize = 16;
 /// The maximum witness length that is refined one operation at a time.
 const MAX_REFINED_OPERATIONS: usize = 64;
 
-/// Checks the operations of one object.
 pub type Checker<'a> = &'a dyn Fn(&[Operation]) -> Verdict;
-/// Returns whether there is time left.
 pub type HasTime<'a> = &'a dyn Fn() -> bool;
 
-/// Assigns each operation to a group, numbered from 0 in time order, or to `ALWAYS_KEPT` if it must not be
-/// removed.
-///
-/// Removing whole groups must never create a violation. For example, `enqueue(a)` and `dequeue() -> a` are in
-/// one group, because the dequeue alone would be a violation that the history does not have.
+/// Assigns each operation to a group, numbered from 0 in time order, or to `ALWAYS_KEPT`. Removing whole
+/// groups must never create a violation.
 pub type Grouping = fn(&[Operation]) -> Vec<u32>;
 
-/// A violation, with the rows of the history that show it.
 pub struct Witness {
     pub rule: Rule,
     /// The rows that the rule refers to.
@@ -62,7 +49,7 @@ pub struct Witness {
     /// If `is_minimal`, the rows of a subhistory that is a violation on its own. Otherwise the same as
     /// `rows`.
     pub subhistory_rows: Vec<u32>,
-    /// Whether minimisation finished, so that it found each remaining group necessary. The updates that step
+    /// Whether minimisation finished, so that it found each remaining group necessary. The updates that stage
     /// 3 adds afterwards need not be.
     pub is_minimal: bool,
     /// The row whose completion first makes the subhistory non-linearizable; `OPEN` if unknown.
@@ -70,7 +57,6 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Makes a witness of just the rows that the checker named.
     pub fn unminimized(rule: Rule, rows: Vec<u32>) -> Witness {
         Witness { rule, subhistory_rows: rows.clone(), rows, is_minimal: false, first_violating_row: OPEN }
     }
@@ -79,7 +65,7 @@ impl Witness {
 /// Builds a witness, from the shortest violating prefix if the history is short enough to find it. Returns
 /// `None` if the checker finds no violation in the result.
 ///
-/// `grouping` is `None` for a data type whose operations cannot be removed safely. Step 2 is then skipped.
+/// `grouping` is `None` for a data type whose operations cannot be removed safely. Stage 2 is then skipped.
 pub fn build_witness(
     operations: &[Operation],
     checker: Checker,
@@ -192,9 +178,6 @@ fn truncate(operations: &[Operation], position: u32) -> Vec<Operation> {
 }
 
 /// Removes groups until the rest is minimal or the work limit is reached. Also returns whether it is minimal.
-///
-/// The *selection* has one flag for each group. `minimize_by_prefixes` tries smaller selections with
-/// `is_violated`, and calls `retain` to discard the groups that it no longer needs.
 fn minimize(
     operations: Vec<Operation>,
     checker: Checker,
@@ -228,7 +211,6 @@ fn minimize(
 /// The smallest violating subhistory found so far.
 struct Minimizer<'a> {
     operations: Vec<Operation>,
-    /// The group of each operation.
     groups: Vec<u32>,
     checker: Checker<'a>,
     has_time: HasTime<'a>,
@@ -237,7 +219,7 @@ struct Minimizer<'a> {
 }
 
 impl Reducible for Minimizer<'_> {
-    /// Checks the groups for which `selection` is true. Returns `None` if the work or time limit is reached.
+    /// `selection` has one flag for each group. Returns `None` if the work or time limit is reached.
     fn is_violated(&mut self, selection: &[bool]) -> Option<bool> {
         let kept = |&(_, &group): &(&Operation, &u32)| Self::is_kept(selection, group);
         let subhistory: Vec<Operation> =

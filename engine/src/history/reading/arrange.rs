@@ -1,7 +1,7 @@
-//! The last step of reading: sorts the rows by invocation, numbers the events, and checks for overlaps.
+//! The last stage of reading: sorts the rows by invocation, numbers the events, and checks for overlaps.
 //!
-//! The checkers compare *positions*: the ranks of all invocations and completions in one order. A file of
-//! events gives that order by its lines. A file of whole operations gives it by their times:
+//! A file of events gives the event positions by its lines. A file of whole operations gives them by their
+//! times:
 //!
 //! ```text
 //! line  process  call  return            row  process  invoked  returned
@@ -11,12 +11,6 @@
 //!
 //! At equal times invocations come first, so these two operations are concurrent. `Recorder::finish` is the
 //! entry point.
-//!
-//! The `Recorder` has collected the history in `columns`, with one *row* for each operation. `invoke_time`
-//! and `return_time` are times, and are empty if the file has none. `invoked` and `returned` are positions.
-//! An *indeterminate* operation has no completion, and so has `NEVER` for both. A *note* is an event that is
-//! no operation, such as an injected fault. The steps of transactions, or *micro-operations*, are in the
-//! columns `micro_*`, and `spans` has the (start, count) of each row's steps there.
 
 use super::columns::{Columns, NEVER};
 use super::error::{ReadError, show};
@@ -24,7 +18,6 @@ use super::processes::Processes;
 use super::recorder::{Order, Recorder};
 
 impl Recorder {
-    /// Validates the recorded history and returns its columns.
     pub fn finish(mut self) -> Result<Columns, ReadError> {
         let is_timed = !self.columns.invoke_time.is_empty();
         self.columns.pool.free_atom_index();
@@ -52,7 +45,6 @@ impl Recorder {
         Ok(self.columns)
     }
 
-    /// Fails if the history is to be ordered by time, but its rows lack times.
     pub(super) fn check_order(&self) -> Result<(), ReadError> {
         if self.order == Order::Times && self.columns.invoke_time.len() < self.columns.process.len() {
             return Err(ReadError::line(0, "the history is to be ordered by time, but it has no times"));
@@ -69,7 +61,7 @@ impl Recorder {
         }
     }
 
-    /// Sorts rows by invocation time and assigns positions by time. At equal times, invocations come first.
+    /// Sorts the rows by invocation time, and assigns event positions by time.
     pub(super) fn sort(&mut self) {
         if !self.columns.invoke_time.is_sorted() {
             self.sort_rows();
@@ -147,7 +139,8 @@ impl Recorder {
         i64_columns.into_iter().for_each(|column| permute(column, order));
         permute(&mut columns.function, order);
         permute(&mut columns.outcome, order);
-        // `spans` may lack the last rows, if they have no steps. It stays empty if there are no transactions.
+        // `spans` may lack the last rows, if they have no micro-operations. It stays empty if there are no
+        // transactions.
         self.spans.resize(if self.spans.is_empty() { 0 } else { order.len() }, (0, 0));
         permute(&mut self.spans, order);
     }
@@ -158,8 +151,7 @@ impl Recorder {
         let columns = &self.columns;
         let mut processes = Processes::default();
         for row in 0..columns.process.len() {
-            // `state` has the time of this process's last completion, and the line of its last operation. An
-            // indeterminate operation leaves the time as it is, because its process may go on at once.
+            // An indeterminate operation leaves `state.time` as it is, because its process may go on at once.
             let state = processes.state_mut(columns.process[row]);
             if columns.invoke_time[row] < state.time {
                 let message = format!(
@@ -177,11 +169,10 @@ impl Recorder {
         Ok(())
     }
 
-    /// Puts the steps of the transactions in row order, and drops those that no span covers. It fills
-    /// `micro_ends` with the end of each row's steps.
+    /// Puts the micro-operations in row order, drops those that no span covers, and fills `micro_ends`.
     ///
-    /// The spans (3, 2) and (0, 1) give the steps 3, 4 and 0, and the ends 2 and 3. Nothing is copied if the
-    /// spans already follow each other, and cover all steps.
+    /// The spans (3, 2) and (0, 1) give the micro-operations 3, 4 and 0, and the ends 2 and 3. Nothing is
+    /// copied if the spans already follow each other, and cover everything.
     fn gather_micro_ops(&mut self) {
         if self.spans.is_empty() {
             return;

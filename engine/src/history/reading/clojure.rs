@@ -4,10 +4,6 @@
 //! #object[java.io.IOException 0x5f3 "closed"]`. The parser must still find where such a value ends. So only
 //! the extent of a form is determined: brackets must match and strings must end, but tokens are not validated
 //! and the nesting depth is not limited.
-//!
-//! A `Text` is a chunk of the file, with the current offset `at`. Unless it `is_last`, a token or comment at
-//! its end may continue in the next chunk. An error at the very end of a chunk needs no message: it means
-//! that the input is incomplete.
 
 use super::error::ReadError;
 use super::text::Text;

@@ -8,9 +8,7 @@
 //! bob      read      OK       NIL  NIL       5       1        3
 //! ```
 //!
-//! A process, key, argument or result is stored as an integer *code*, which the `Pool` decodes. `invoked` and
-//! `returned` are *positions*: ranks among all invocations and completions. A transaction is one row; its
-//! steps, the *micro-operations*, have columns of their own. `NIL` is the code of nil, or of no value.
+//! A transaction is one row, and its micro-operations have columns of their own.
 
 use super::Pool;
 use super::pool::NIL;
@@ -23,7 +21,7 @@ pub const OK: u8 = 0;
 pub const FAIL: u8 = 1;
 pub const INFO: u8 = 2;
 
-/// A history with one row per operation, in invocation order. Unused columns are empty.
+/// The rows are in invocation order. Unused columns are empty.
 #[derive(Default)]
 pub struct Columns {
     pub process: Vec<i64>,
@@ -34,7 +32,7 @@ pub struct Columns {
     pub argument: Vec<i64>,
     /// For outcomes other than OK, this holds the code of the error text until `take_errors` is called.
     pub result: Vec<i64>,
-    /// Positions in the sequence of all invocations and completions.
+    /// Event positions.
     pub invoked: Vec<i64>,
     pub returned: Vec<i64>,
     /// The line of the invocation in the file, from 1.
@@ -50,12 +48,10 @@ pub struct Columns {
     /// Row i owns the micro-operations `micro_ends[i - 1]..micro_ends[i]`. Empty if there are no
     /// transactions.
     pub micro_ends: Vec<i64>,
-    /// For each micro-operation: its kind (such as read, write or append), and the codes of its key and
-    /// value.
+    /// Per micro-operation: its kind (see `micro_operations`), key and value.
     pub micro_kind: Vec<u8>,
     pub micro_key: Vec<i64>,
     pub micro_value: Vec<i64>,
-    /// The distinct names of the functions.
     pub functions: Vec<String>,
     pub notes: Vec<Note>,
     /// Whether only completions were recorded, so that the real-time order is unknown.
@@ -80,7 +76,6 @@ pub struct Skipped {
 impl Skipped {
     const MAX_FIELDS: usize = 32;
 
-    /// Records the name of an unused field.
     pub fn field(&mut self, name: &str) {
         if self.fields.len() < Self::MAX_FIELDS && !self.fields.iter().any(|known| known == name) {
             self.fields.push(name.to_owned());

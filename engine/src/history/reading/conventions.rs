@@ -7,19 +7,8 @@
 //! add(1), read -> [2 1]                  read -> the set {1 2}           convert_set_reads
 //! ```
 //!
-//! A result that only repeats the argument is called an *echo*. Each convention is detected from the whole
-//! history, because a single operation is ambiguous: `[7 5]` might be a plain value.
-//!
-//! Values are integer codes throughout. The `Pool` converts between codes and values, and NIL means no value.
-//! A *row* is one operation, and its outcome is OK, FAIL or INFO (unknown). `DeclaredFunctions` lists the
-//! names of functions by what their specifications declare:
-//!
-//! ```text
-//! without_argument   take no argument                            read
-//! jepsen_reads       the same, for Jepsen's workloads only       read
-//! comparing          take [old new]                              cas
-//! echoing            only acknowledge, and have no real result   write
-//! ```
+//! Each convention is detected from the whole history, because a single operation is ambiguous: `[7 5]` might
+//! be a plain value.
 
 use super::Pool;
 use super::columns::{Columns, OK};
@@ -208,7 +197,7 @@ fn as_set(pool: &mut Pool, cache: &mut HashMap<i64, i64>, code: i64) -> i64 {
     set
 }
 
-/// Whether a value is a map with one of these keys. The items of a map are its keys and values in turn.
+/// Whether a value is a map with one of these keys.
 pub(super) fn has_field(pool: &Pool, code: i64, names: &[&str]) -> bool {
     let mut keys = pool.items_of(code, Kind::Map).unwrap_or_default().iter().step_by(2);
     keys.any(|&key| names.iter().any(|name| pool.atom_of(key) == Some((TEXT, name.as_bytes()))))

@@ -1,4 +1,4 @@
-//! Parses EDN as Clojure prints it, and returns each value as an integer code of a `Pool`.
+//! Parses EDN as Clojure prints it, into value codes.
 //!
 //! ```text
 //! EDN                         value
@@ -9,14 +9,6 @@
 //!
 //! Keywords (without the colon), symbols and characters become strings, and so does the source text of a
 //! regex, a var or a `#<object>`. Vectors and lists both become lists. Tags and metadata are ignored.
-//!
-//! The input may end in the middle of a value, since it comes in chunks. `text.error("")` at the end of the
-//! text reports that, and the caller tries again with more.
-//!
-//! A `Text` is the cursor over one chunk: `at` is the offset of the next byte, and `is_last` says that no
-//! chunk follows. Its `stack` holds the codes of the items of the lists, sets and maps that are still open.
-//! The `Pool` interns values, so that equal ones have the same code. A *form* is Clojure's word for the text
-//! of one value, and `depth` is the number of forms around the current one.
 
 use super::Pool;
 use super::clojure::{skip_blank, skip_form, skip_string, wrong_bracket_error};
@@ -26,10 +18,8 @@ use super::numbers::{decimal, float, parse_radix, ratio};
 use super::pool::{Kind, NIL, TEXT};
 use super::text::{MAX_DEPTH, Syntax, Text, integer};
 
-/// The EDN syntax.
 pub struct Edn;
 
-/// With these methods, the reader of operations can take a map or a list apart without interning it whole.
 impl Syntax for Edn {
     const ALLOWS_ANY_KEY: bool = true;
 
@@ -100,7 +90,7 @@ impl Syntax for Edn {
         Ok(is_map)
     }
 
-    /// Advances to the next item and returns true, or consumes any closing bracket and returns false.
+    /// Consumes a closing bracket of any kind.
     fn next_item(text: &mut Text, _first: bool) -> Result<bool, ReadError> {
         Self::skip_space(text)?;
         match text.peek() {
@@ -113,7 +103,6 @@ impl Syntax for Edn {
         }
     }
 
-    /// Skips what separates a key from its value: a colon in JSON, but only space here.
     fn skip_colon(text: &mut Text) -> Result<(), ReadError> {
         Self::skip_space(text)
     }

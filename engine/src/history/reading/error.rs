@@ -1,20 +1,17 @@
 //! The error type for unreadable histories: a message, a location and a suggested fix.
 //!
 //! A parser knows only its byte offset (`ReadError::at`), which the stream later converts to a line. Later
-//! stages give the line directly (`ReadError::line`). `show` formats a value for a message.
+//! stages give the line directly (`ReadError::line`).
 
 use std::ops::{Deref, DerefMut};
 
 use super::Pool;
 use super::pool::{BOOL, DECIMAL, FLOAT, INTEGER, Kind, NIL, RATIO, TEXT};
 
-/// An error in reading a history.
-///
-/// The details are boxed to keep `Result` small: every parsing step returns one, and almost none fails.
+/// The details are boxed to keep `Result` small: every parsing function returns one, and almost none fails.
 #[derive(Debug)]
 pub struct ReadError(Box<ErrorDetails>);
 
-/// The contents of a `ReadError`.
 #[derive(Debug)]
 pub struct ErrorDetails {
     /// The 1-based line number, or 0 if no line is identified.
@@ -29,7 +26,6 @@ pub struct ErrorDetails {
 }
 
 impl ReadError {
-    /// Creates an error at a byte offset.
     #[cold]
     pub fn at(at: usize, message: impl Into<String>) -> Self {
         Self(Box::new(ErrorDetails {
@@ -41,7 +37,6 @@ impl ReadError {
         }))
     }
 
-    /// Creates an error at a line.
     #[cold]
     pub fn line(line: u64, message: impl Into<String>) -> Self {
         let mut error = Self::at(0, message);
@@ -49,7 +44,6 @@ impl ReadError {
         error
     }
 
-    /// Creates an error for input that ended prematurely.
     #[cold]
     pub fn incomplete(at: usize, message: impl Into<String>) -> Self {
         let mut error = Self::at(at, message);
@@ -57,7 +51,6 @@ impl ReadError {
         error
     }
 
-    /// Attaches a suggested fix.
     #[cold]
     pub fn fix(mut self, fix: impl Into<String>) -> Self {
         self.0.fix = fix.into();
@@ -81,9 +74,7 @@ impl DerefMut for ReadError {
 
 const MAX_CHARS: usize = 60;
 
-/// Formats a value, truncated after `MAX_CHARS` characters.
-///
-/// The reader holds each value as an integer `code`, and `pool` has the content of each code.
+/// Formats a value for a message, truncated after `MAX_CHARS` characters.
 pub fn show(pool: &Pool, code: i64) -> String {
     let mut text = String::new();
     write(pool, code, &mut text);
@@ -105,7 +96,6 @@ fn write(pool: &Pool, code: i64, text: &mut String) {
         if let Some(items) = pool.items_of(code, kind) {
             text.push_str(open);
             for (at, &item) in items.iter().enumerate() {
-                // The items of a map are its keys and values in alternation.
                 let separator = if kind == Kind::Map && at % 2 == 1 { ": " } else { ", " };
                 text.push_str(if at == 0 { "" } else { separator });
                 write(pool, item, text);
@@ -114,8 +104,7 @@ fn write(pool: &Pool, code: i64, text: &mut String) {
             return;
         }
     }
-    // The pool stores a scalar (an *atom*) as its type and its bytes. Nil and small integers are not stored:
-    // a small integer is its own code.
+    // Nil and small integers are no atoms.
     match pool.atom_of(code) {
         _ if code == NIL => text.push_str("nil"),
         None => *text += &code.to_string(),

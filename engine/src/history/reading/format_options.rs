@@ -2,8 +2,6 @@
 //!
 //! In a Jepsen file, the function `r` becomes `read`. With `--outcomes not-found=absent`, a read that failed
 //! with that error becomes OK with the result nil, and such a delete becomes OK with the result false.
-//!
-//! Values are integer codes of the `Pool`, and NIL means no value.
 
 use super::Pool;
 use super::columns::{Columns, INFO, OK};
@@ -18,10 +16,9 @@ pub struct FormatOptions {
     pub strict: bool,
     /// Whether functions have the names that Jepsen's workloads give them.
     pub jepsen: bool,
-    /// Whether results are taken literally, so that echoes stay. Also, only the field `txn` then holds the
-    /// steps (micro-operations) of a transaction.
+    /// Whether results are taken literally, so that echoes stay. Also, only the field `txn` then holds
+    /// micro-operations.
     pub exact: bool,
-    /// The user's translations of function names, outcomes and errors.
     pub vocabulary: Vocabulary,
 }
 

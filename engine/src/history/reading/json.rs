@@ -1,4 +1,4 @@
-//! Parses strict JSON, and returns each value as an integer code of a `Pool`.
+//! Parses strict JSON into value codes.
 //!
 //! ```text
 //! JSON                        value
@@ -7,13 +7,6 @@
 //! 0.1                         a float
 //! 0.10000000000000000001      an exact decimal, since a float would make it equal to 0.1
 //! ```
-//!
-//! The `Pool` *interns* values: it stores each once, so that equal values get the same code. A `Text` is a
-//! cursor at the offset `at`. Its `stack` has the codes of the items of all lists and objects that are open.
-//!
-//! The input comes in chunks, so a text may end in the middle of a value; `is_last` marks the final chunk. At
-//! the end of the text, `text.error` ignores its message and reports incomplete input, and the caller tries
-//! again with more. That is why some errors here have the message "".
 
 use super::Pool;
 use super::error::ReadError;
@@ -22,7 +15,7 @@ use super::pool::{Kind, NIL};
 use super::text::{MAX_DEPTH, Syntax, Text, integer, validate};
 use std::borrow::Cow;
 
-/// The JSON syntax. An object whose only key starts with `$` encodes a type that JSON lacks.
+/// An object whose only key starts with `$` encodes a type that JSON lacks.
 pub struct Json;
 
 impl Syntax for Json {
@@ -51,7 +44,6 @@ impl Syntax for Json {
         }
     }
 
-    /// Checks the syntax of an unused value. The pool has `discard_values` set meanwhile, and stores nothing.
     fn skip(text: &mut Text, pool: &mut Pool) -> Result<(), ReadError> {
         validate::<Self>(text, pool)
     }
@@ -64,8 +56,7 @@ impl Syntax for Json {
         Ok(text.eat(b'{'))
     }
 
-    /// Moves to the next item of a list or object and returns true, or consumes a closing bracket of either
-    /// kind and returns false. `first` says that no item has been read yet, so that no comma is expected.
+    /// Consumes a closing bracket of either kind, so the caller must check which one it was.
     #[inline(always)]
     fn next_item(text: &mut Text, first: bool) -> Result<bool, ReadError> {
         Self::skip_space(text)?;

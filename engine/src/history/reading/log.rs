@@ -10,11 +10,8 @@
 //! and are mixed with the entries of other loggers. The etcd tests put a dash after the logger name, as
 //! above, and record a compare-and-set that found another value as a failure.
 //!
-//! `lines` is the entry point. It passes each event to the `Recorder`, which pairs them into operations.
-//!
-//! The fields are EDN values, and the `Pool` turns each into an integer *code*. The type of an event, `kind`
-//! in the code, is `:invoke` or a completion: `:ok`, `:fail` or `:info`. The `vocabulary` of the options has
-//! the user's meanings of further types and of errors, such as `timeout=unknown`.
+//! The fields are EDN values. The type of an event, `kind` in the code, is `:invoke` or a completion: `:ok`,
+//! `:fail` or `:info`.
 
 use super::Pool;
 use super::clojure::skip_form;
@@ -111,7 +108,6 @@ fn parse_event(
     line: u64,
     is_etcd: bool,
 ) -> Result<(), ReadError> {
-    // The first flag says that no more input follows, and the second that a value may contain line breaks.
     let mut text = Text::new(event_text, true, true);
     record_event(&mut text, recorder, options, line, is_etcd).map_err(|mut error| {
         if error.is_incomplete {
@@ -141,9 +137,8 @@ fn record_event(
     let value_start = text.at;
     // The outcome of a completion; `None` for an invocation or an unknown type.
     let mut recorded = outcome(kind.as_bytes());
-    // The value of a transaction is a list of micro-operations, such as `[[:r x 1] [:w y 2]]`.
-    // `parse_micro_ops` stores those in the recorder, and `Payload::Micros` refers to them. Any other value
-    // is parsed from `value_start` as one code.
+    // The value of a transaction is a list of micro-operations, such as `[[:r x 1] [:w y 2]]`. Any other
+    // value is parsed again from `value_start`.
     let mut payload = Payload::Micros;
     if name != "txn" || text.peek() != Some(b'[') || !parse_micro_ops::<Edn>(text, recorder, options, true)? {
         text.at = value_start;
@@ -169,11 +164,8 @@ fn record_event(
         error: error_code(&mut recorder.columns.pool, Some(name), error),
         time: None,
         index: None,
-        // A text log has no start and commit timestamps of transactions.
         stamps: (NEVER, NEVER),
     };
-    // The user's meaning overrides the outcome. The meaning "absent" also sets the result, such as nil for a
-    // read.
     if let Some(meaning) = options.vocabulary.meaning(kind, error) {
         recorded = Some(apply_meaning(recorder, options, &mut event, meaning, recorded));
     }

@@ -1,4 +1,4 @@
-//! The kinds of micro-operations: the steps of a transaction, such as `["append", "x", 1]`.
+//! The kinds of micro-operations of a transaction, such as `["append", "x", 1]`.
 //!
 //! The numbers must match `dscheck.histories.history`, which says what each kind does.
 

@@ -2,14 +2,17 @@
 //!
 //! A file in the native format or in one of Jepsen's passes through these modules, in order:
 //!
-//! 1. `stream` takes the file chunk by chunk, and finds the start of each event.
-//! 2. `operation` parses the fields of an event that is a map, and `log` those of a line of text. They use
-//!    the syntaxes `json` and `edn` on a `text` cursor, with `numbers` and `clojure`. `vocabulary` translates
-//!    the user's words, `format_options` applies them, and `unknown_fields` catches misspellings.
-//! 3. Every value becomes an integer code in the `pool`, which finds known values through a `table`.
-//! 4. `recorder` pairs invocations with completions, and appends the operations to the `columns`. It keeps
-//!    the state of each client in `processes`.
-//! 5. `arrange` sorts the rows, and `conventions` interprets values such as `[key value]` pairs.
+//! * `stream`: takes the file chunk by chunk, and finds the start of each event.
+//! * `operation`, `log`: parse an event that is a map, or a line of text.
+//! * `text`, `json`, `edn`: the cursor and the syntaxes of values, with `numbers` and `clojure`.
+//! * `vocabulary`, `format_options`: translate the user's words, and apply them.
+//! * `unknown_fields`: catches misspellings.
+//! * `pool`: gives each value its code, and finds known values through a `table`.
+//! * `recorder`: pairs invocations with completions, and keeps the state of each client in `processes`.
+//! * `columns`, `micro_operations`: the result.
+//! * `arrange`: sorts the rows, and numbers the events.
+//! * `conventions`: interprets values such as `[key value]` pairs.
+//! * `error`: the error of all these.
 //!
 //! The other parts stand alone:
 //!
@@ -17,6 +20,17 @@
 //! * `sources`: splits CSV and JSON logs into columns of cells, for Python's table reader;
 //! * `out_of_core`: moves the operations of a history that does not fit in memory to disk;
 //! * `lines`: a quick test for files whose lines have no prefix to strip.
+//!
+//! Terms:
+//!
+//! * An *event* is an invocation or a completion. A file lists either events, or *whole operations*, each
+//!   with the times of its call and its return.
+//! * While a file is read, an operation is *pending* until its completion arrives.
+//! * A *note* is an entry that is no operation, such as an injected fault.
+//! * An *echo* is a result that only repeats the argument.
+//! * A *form* is the source text of one value.
+//! * An *atom* is a scalar that is not its own value code, and a *compound* is a list, set or map (see
+//!   `pool`).
 
 mod arrange;
 mod clojure;

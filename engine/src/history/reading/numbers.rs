@@ -1,8 +1,7 @@
-//! Parses floats, decimals, ratios and non-decimal integers into codes of a `Pool`.
+//! Parses floats, decimals, ratios and non-decimal integers into value codes.
 //!
-//! A `Pool` interns the values of a history, and gives each an integer *code*. The checkers compare values by
-//! their codes, so equal numbers of one type must get the same code, and different ones must not. Each is
-//! therefore stored in a canonical form:
+//! Equal numbers of one type must get the same code, and different ones must not. Each is therefore stored in
+//! a canonical form:
 //!
 //! ```text
 //! 12.50e1 as a decimal      125
@@ -10,7 +9,7 @@
 //! 4/2, 0x2                  the integer 2
 //! ```
 //!
-//! A parameter `begin` is the literal's position in the input, for error messages.
+//! A parameter `begin` is the literal's byte offset in the input, for error messages.
 
 use super::Pool;
 use super::error::ReadError;
@@ -85,7 +84,6 @@ pub fn decimal(pool: &mut Pool, text: &str) -> Option<i64> {
     Decimal::parse(text).map(|decimal_value| pool.decimal(&decimal_value.text()))
 }
 
-/// Returns the code of a literal parsed as a 64-bit float.
 pub fn float(pool: &mut Pool, text: &str, begin: usize) -> Result<i64, ReadError> {
     finite(text, begin).map(|value| pool.float(value))
 }

@@ -7,13 +7,12 @@
 //! value           code
 //! nil             NIL
 //! 7               7                    an integer below 2^60 is its own code
-//! "ann"           ATOM_BASE + 0        any other scalar is an *atom*
-//! [7, "ann"]      COMPOUND_BASE + 0    a list, set or map is a *compound*, stored as the codes of its items
+//! "ann"           ATOM_BASE + 0        any other scalar is an atom
+//! [7, "ann"]      COMPOUND_BASE + 0    a list, set or map is a compound, stored as the codes of its items
 //! ```
 
 use super::table::{Table, hash_bytes, hash_codes};
 
-/// The code of nil (no value).
 pub const NIL: i64 = i64::MIN;
 /// The first code of a list, set or map.
 pub const COMPOUND_BASE: i64 = 1 << 61;
@@ -22,7 +21,6 @@ pub const ATOM_BASE: i64 = 1 << 62;
 /// Integers of a smaller magnitude are their own codes.
 const SMALL: i64 = 1 << 60;
 
-/// The type of a compound value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[repr(u8)]
 pub enum Kind {
@@ -52,14 +50,12 @@ pub const RATIO: u8 = 6;
 /// The interned values of one history.
 #[derive(Default)]
 pub struct Pool {
-    /// The kind of each atom.
     pub atom_kinds: Vec<u8>,
     /// The end offset of each atom in `atom_bytes`. An atom starts where the previous one ends.
     pub atom_ends: Vec<i64>,
     /// Atom contents: UTF-8 text, raw bytes, one byte for a boolean, eight little-endian bytes for a float,
     /// or digits for other numbers.
     pub atom_bytes: Vec<u8>,
-    /// The kind of each compound.
     pub kinds: Vec<u8>,
     /// The end offset of each compound in `items`.
     pub ends: Vec<i64>,
@@ -67,15 +63,13 @@ pub struct Pool {
     pub items: Vec<i64>,
     /// If set, nothing is interned and atoms and compounds get the code NIL. Used to validate skipped input.
     pub discard_values: bool,
-    /// A hash index of the atoms. It holds no contents, so `find` takes a function that compares an entry.
-    /// `add` numbers the entries consecutively, so their numbers are the indices into `atom_kinds`.
+    /// A hash index of the atoms. Its IDs are the indices into `atom_kinds`.
     known_atoms: Table,
     /// The same for the compounds.
     known_compounds: Table,
 }
 
 impl Pool {
-    /// Returns the code of an integer. A small integer is its own code.
     pub fn integer(&mut self, value: i64) -> i64 {
         if value > -SMALL && value < SMALL {
             value
@@ -84,8 +78,7 @@ impl Pool {
         }
     }
 
-    /// Returns the code of an integer given as decimal digits, with an optional minus sign and no leading
-    /// zeros.
+    /// `digits` are decimal, with an optional minus sign and no leading zeros.
     pub fn digits(&mut self, digits: &str) -> i64 {
         match digits.parse() {
             Ok(value) => self.integer(value),
@@ -93,40 +86,35 @@ impl Pool {
         }
     }
 
-    /// Returns the code of a string.
     pub fn text(&mut self, text: &str) -> i64 {
         self.intern(TEXT, text.as_bytes())
     }
 
-    /// Returns the code of a boolean.
     pub fn boolean(&mut self, value: bool) -> i64 {
         self.intern(BOOL, &[value.into()])
     }
 
-    /// Returns the code of a float. Both zeros share one code, and so do all NaNs.
+    /// Both zeros share one code, and so do all NaNs.
     pub fn float(&mut self, value: f64) -> i64 {
         let value = if value == 0.0 { 0.0 } else { value };
         let value = if value.is_nan() { f64::NAN } else { value };
         self.intern(FLOAT, &value.to_le_bytes())
     }
 
-    /// Returns the code of an exact decimal, given in the canonical form of the module `numbers`. Equal
-    /// decimals must have the same text, since only the texts are compared.
+    /// `digits` must be in the canonical form of the module `numbers`, since only the texts are compared.
     pub fn decimal(&mut self, digits: &str) -> i64 {
         self.intern(DECIMAL, digits.as_bytes())
     }
 
-    /// Returns the code of a ratio in lowest terms.
+    /// The ratio must be in lowest terms.
     pub fn ratio(&mut self, digits: &str) -> i64 {
         self.intern(RATIO, digits.as_bytes())
     }
 
-    /// Returns the code of a byte string.
     pub fn bytes(&mut self, bytes: &[u8]) -> i64 {
         self.intern(BYTES, bytes)
     }
 
-    /// Returns the code of an atom.
     pub fn atom(&mut self, atom: Atom) -> i64 {
         match atom {
             Atom::Text(text) => self.text(&text),
@@ -135,7 +123,7 @@ impl Pool {
         }
     }
 
-    /// Returns the code of a compound. Set items and map pairs must be sorted by code and free of duplicates.
+    /// Set items and map pairs must be sorted by code and free of duplicates.
     pub fn compound(&mut self, kind: Kind, items: &[i64]) -> i64 {
         if self.discard_values {
             return NIL;
@@ -202,7 +190,6 @@ impl Pool {
         }
     }
 
-    /// Returns the code of the atom with this kind and content, adding it if it is new.
     pub(super) fn intern(&mut self, kind: u8, bytes: &[u8]) -> i64 {
         if self.discard_values {
             return NIL;

@@ -3,10 +3,6 @@
 //! A process has at most one pending operation, so the reader finds the invocation of a completion by looking
 //! up its process here. That happens for every event, so the usual processes, small integers and strings,
 //! index a vector.
-//!
-//! A process is identified by its *code*, the integer by which a history stores a value. A small integer is
-//! its own code. Strings and other scalars (*atoms*) are numbered as they appear, and have the codes from
-//! `ATOM_BASE` on. An *event* is an invocation or a completion, and a *row* is the number of an operation.
 
 use std::collections::HashMap;
 
@@ -44,8 +40,8 @@ pub struct ProcessState {
 /// line 2   ann: get(y) from 5 to 5
 /// ```
 ///
-/// A process makes one call at a time, so the get came first. The code that moves operations to disk stores a
-/// `Lasting` at line 1, and uses it at line 2 to accept the get and to order it before the put.
+/// A process makes one call at a time, so the get came first. `out_of_core` stores a `Lasting` at line 1, and
+/// uses it at line 2 to accept the get and to order it before the put.
 #[derive(Clone, Copy)]
 pub struct Lasting {
     pub begin: i64,
@@ -54,7 +50,6 @@ pub struct Lasting {
     pub back_to_back: bool,
 }
 
-/// All processes of a history.
 #[derive(Default)]
 pub struct Processes {
     /// For a process that is a small integer, its index in `all` plus one; 0 if it is unseen.

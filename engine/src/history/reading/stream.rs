@@ -11,10 +11,8 @@
 //! incomplete, and this module retries from the start of that event when it has more. It also counts the
 //! lines, and follows the brackets and commas between the events.
 //!
-//! The function `operation` parses one JSON object or EDN map, and passes it to the `Recorder`, which builds
-//! the history. Below, an *operation* is such an object, even if it is only an invocation or a completion. A
-//! `Text` is a cursor over the available input, at the offset `at`. The parameter `last` says that no more
-//! input follows. A parser's error has the offset `at`, and has the `line` 0 until `locate_error` sets it.
+//! Below, an operation is any JSON object or EDN map, even if it is only an event. The parameter `last` says
+//! that no more input follows.
 
 use super::edn::Edn;
 use super::error::ReadError;
@@ -42,7 +40,6 @@ pub enum Layout {
     Log,
 }
 
-/// Reads a history file chunk by chunk.
 pub struct StreamReader {
     pub recorder: Recorder,
     /// Whether a value had the tag with which Jepsen marks a `[key value]` pair in a test of several keys.
@@ -84,7 +81,6 @@ enum ParserState {
 }
 
 impl StreamReader {
-    /// Creates a reader for the given format.
     pub fn new(layout: Layout, options: FormatOptions, order: Order) -> Self {
         Self {
             recorder: Recorder::new(order),
@@ -102,12 +98,10 @@ impl StreamReader {
         }
     }
 
-    /// Returns the number of buffered bytes that have not been parsed yet.
     pub fn buffered_bytes(&self) -> usize {
         self.rest.len()
     }
 
-    /// Feeds the next chunk of the file to the parser.
     pub fn feed(&mut self, mut chunk: &[u8]) -> Result<(), ReadError> {
         // Complete a buffered line first, so that the other lines are parsed without being copied.
         let has_partial_line = self.is_line_based() && !self.rest.is_empty();

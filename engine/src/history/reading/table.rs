@@ -26,7 +26,7 @@ impl Table {
         self.slots.is_empty()
     }
 
-    /// Returns the ID with this hash for which `same` holds. `same` compares the content of an ID.
+    /// `same` compares the content of an ID with the one that is sought.
     pub fn find(&self, hash: u32, same: impl Fn(usize) -> bool) -> Option<usize> {
         let mask = self.slots.len().checked_sub(1)?;
         let mut at = hash as usize & mask;
@@ -48,7 +48,7 @@ impl Table {
         std::hint::black_box(hashes.iter().fold(0, |all, &hash| all | self.slots[hash as usize & mask]));
     }
 
-    /// Inserts a new entry with this hash and returns its ID.
+    /// Returns the new ID.
     pub fn add(&mut self, hash: u32) -> usize {
         if (self.count + 1) * 4 > self.slots.len() * 3 {
             self.grow();
@@ -80,13 +80,12 @@ fn hash_of(slot: u64) -> u32 {
     (slot >> 32) as u32
 }
 
-/// Mixes one more word into a hash.
 pub fn mix(hash: u64, word: u64) -> u64 {
     let product = u128::from(hash ^ word ^ 0x9e37_79b9_7f4a_7c15) * 0xd6e8_feb8_6659_fd93;
     (product as u64) ^ (product >> 64) as u64
 }
 
-/// Hashes a scalar value, given its type and its bytes.
+/// Hashes an atom.
 pub fn hash_bytes(kind: u8, bytes: &[u8]) -> u32 {
     let words = bytes.chunks_exact(8);
     let rest = words.remainder();
@@ -97,7 +96,7 @@ pub fn hash_bytes(kind: u8, bytes: &[u8]) -> u32 {
     folded(mix(mix(hash, u64::from_le_bytes(last)), bytes.len() as u64))
 }
 
-/// Hashes a list, set or map, given its type and the integer codes that stand for its items.
+/// Hashes a compound.
 pub fn hash_codes(kind: u8, codes: &[i64]) -> u32 {
     let hash = codes.iter().fold(u64::from(kind), |hash, &code| mix(hash, code as u64));
     folded(mix(hash, codes.len() as u64))

@@ -1,11 +1,10 @@
 //! The parsers' cursor over the input, and the `Syntax` trait that JSON and EDN implement.
 //!
 //! An operation has the same fields in both notations: `{"f": "read"}` or `{:f :read}`. So `operation` is
-//! written once, in terms of `Syntax`. A parsed value is returned as its *code*, the integer that stands for
-//! it in the `Pool`.
+//! written once, in terms of `Syntax`.
 //!
-//! A `Text` may be only one chunk of a file. An error at its end is marked as incomplete, so that the caller
-//! can try again with more input.
+//! A `Text` may be only one chunk of a file, and end within a value. An error at its end is marked as
+//! incomplete, so that the caller can try again with more input.
 
 use super::Pool;
 use super::error::ReadError;
@@ -16,7 +15,6 @@ pub const MAX_DEPTH: u32 = 100;
 /// The maximum number of digits in an integer; within Python's conversion limit.
 pub const MAX_DIGITS: usize = 4000;
 
-/// A cursor over the input text.
 pub struct Text<'a> {
     whole: &'a str,
     pub bytes: &'a [u8],
@@ -45,7 +43,6 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// Returns the next byte, or `None` at the end.
     #[inline]
     pub fn peek(&self) -> Option<u8> {
         self.bytes.get(self.at).copied()
@@ -60,7 +57,7 @@ impl<'a> Text<'a> {
     }
 
     /// Creates an error at the cursor. At a premature end of the input or line, reports that instead of
-    /// `message`.
+    /// `message`. That is why callers pass "" at the end of a chunk.
     pub fn error(&self, message: impl Into<String>) -> ReadError {
         match self.peek() {
             None => ReadError::incomplete(self.at, "the file ends in the middle of an operation")
@@ -99,7 +96,6 @@ impl<'a> Text<'a> {
         &rest[..count]
     }
 
-    /// Returns the text between two byte offsets.
     pub fn part(&self, begin: usize, end: usize) -> &'a str {
         self.whole.get(begin..end).unwrap_or_default()
     }
@@ -132,7 +128,6 @@ pub fn validate<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<(), ReadE
     parsed.map(drop)
 }
 
-/// The concrete syntax of operations and their values.
 pub trait Syntax {
     /// Whether a map key may be any value, rather than only a string.
     const ALLOWS_ANY_KEY: bool;
@@ -140,7 +135,6 @@ pub trait Syntax {
     fn skip_space(text: &mut Text) -> Result<(), ReadError>;
     /// Parses a value nested in `depth` compounds and returns its code.
     fn value(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<i64, ReadError>;
-    /// Skips a value that is not used.
     fn skip(text: &mut Text, pool: &mut Pool) -> Result<(), ReadError>;
     /// Consumes the opening of a list, and returns whether there was one.
     fn open_list(text: &mut Text) -> bool;

@@ -1,9 +1,8 @@
 //! Detects unknown and misspelt fields, which would otherwise be silently ignored.
 //!
 //! If `"reslut": 5` were skipped, the read would seem to return nil, and the verdict could be wrong. So the
-//! reader of dscheck's own (*native*) format refuses an unknown field, with `unknown_field_error`. Jepsen's
-//! formats allow further fields. Their reader refuses one only if `suggest_field` finds a similar known
-//! field, and the event lacks that field.
+//! reader of the native format refuses an unknown field. Jepsen's formats allow further fields. Their reader
+//! refuses one only if it resembles a known field, and the event lacks that field.
 
 use super::error::ReadError;
 
@@ -24,12 +23,11 @@ const KNOWN: [&str; 10] = [
     "commit_stamp",
 ];
 
-/// Returns the name if it is a header field.
 pub fn find_header_field(name: &str) -> Option<&'static str> {
     HEADER.into_iter().find(|known| *known == name)
 }
 
-/// Creates the error for a field that the native format does not have. `at` is its position in the input.
+/// `at` is the field's byte offset in the input.
 pub fn unknown_field_error(name: &str, at: usize) -> ReadError {
     let names = "the names are in docs/reference/history-format.md; fields of your own begin with x-";
     let fix = suggest_field(name).map_or(names.into(), |known| format!("did you mean {known}? {names}"));

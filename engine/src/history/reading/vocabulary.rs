@@ -10,14 +10,12 @@ use super::columns::{FAIL, INFO, OK};
 /// The declared meaning of an event type or an error.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Meaning {
-    /// `OK` if the operation took effect, `FAIL` if it did not, or `INFO` if that is unknown.
     Outcome(u8),
     /// The operation succeeded but found nothing, such as a read that reports a missing key as an error.
     Absent,
 }
 
 impl Meaning {
-    /// Parses ok, fail, unknown or absent.
     pub fn parse(name: &str) -> Option<Self> {
         match name {
             "ok" => Some(Self::Outcome(OK)),
@@ -68,7 +66,6 @@ impl Names {
 }
 
 impl Vocabulary {
-    /// Returns the new name of a function, if it has one.
     #[inline]
     pub fn function(&self, name: &str) -> Option<&str> {
         look_up(&self.functions, name).map(String::as_str)

@@ -9,23 +9,13 @@
 //! take() -> a       6        7
 //! ```
 //!
-//! A value is certainly present from the end of its put to the start of its take: its *presence interval*.
-//! That of `a` is 2 to 6, and that of `b` begins at 5 and never ends. Together they cover all of 3 to 8, so
-//! the bag was never empty in that time, and the history is violated.
-//!
-//! Times are consecutive positions, and operations take effect between them: *gap* g lies between positions g
-//! and g + 1.
-//!
-//! A *put* inserts a value, and a *take* removes one. `Values` has the operations grouped by value, and has
-//! already checked each value by itself. The *window* of a put or a take is the period in which it can take
-//! effect. `Values::end` is the end of the history, where the take window of a value that is never taken
-//! lies.
+//! The presence interval of `a` is 2 to 6, and that of `b` begins at 5 and never ends. Together they cover
+//! all of 3 to 8, so the bag was never empty in that time, and the history is violated.
 
 use super::values::{Value, Values};
 use crate::history::linearizability::verdict::{Rule, Verdict};
 
-/// Checks that every operation with an empty result overlaps a gap outside all presence intervals, in O(n). A
-/// violation lists that operation, and the puts of the values that keep the collection non-empty.
+/// Checks that every operation with an empty result overlaps a gap outside all presence intervals, in O(n).
 ///
 /// This condition suffices for the empty results of every collection. In a gap outside its presence interval,
 /// a value's put can still come later, or its take can already have happened. So each value can be absent
@@ -75,10 +65,8 @@ pub fn find_cover<'a>(candidates: impl Iterator<Item = &'a Value>, from: u32, to
     puts
 }
 
-/// A set of covered time gaps, as a union-find structure with path halving.
-///
-/// Gap g lies between positions g and g + 1. Gaps are never uncovered, so finding the next free one takes
-/// amortised O(log n).
+/// A set of covered gaps, as a union-find structure with path halving. Gaps are never uncovered, so finding
+/// the next free one takes amortised O(log n).
 pub struct Gaps {
     /// Per gap: the gap itself if it is free, otherwise a later gap with no free one in between.
     next: Vec<u32>,

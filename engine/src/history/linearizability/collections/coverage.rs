@@ -1,6 +1,6 @@
 //! Finds the time segments that at most one interval covers, while intervals are removed.
 //!
-//! The stack checker uses this. Each interval is the time in which one value is certainly on the stack.
+//! Each interval is the presence interval of one value of a stack.
 //!
 //! ```text
 //! segment   0  1  2

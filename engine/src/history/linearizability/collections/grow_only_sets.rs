@@ -15,9 +15,8 @@
 //! reads from smallest to largest, and places each operation as early as possible. That leaves the most room
 //! for the rest, so it finds a linearization if there is one.
 //!
-//! Times are *positions*: ranks among the invocations and completions, from 1. An `Event` is a position with
-//! the operation that it comes from, which is kept for the report. An operation that is placed at position p
-//! takes effect just after that event, so p must be less than its completion. A history that passes:
+//! An operation that is placed at event position p takes effect just after that event, so p must be less than
+//! its completion. A history that passes:
 //!
 //! ```text
 //! call              invoked  returned  placed at
@@ -27,9 +26,7 @@
 //! read() -> {a, b}  5        7         5, the later of its invocation and add(b)
 //! ```
 //!
-//! An add has the role `Put`, a read of the whole set `Scan`, and a removal `Take`. A *pending* operation has
-//! no response, and may or may not take effect. `OPEN` is a position after all events. An add may return true
-//! (the element was new), false (it was present already), or neither. Values are integer *codes*.
+//! An add may return true (the element was new), false (it was present already), or neither.
 
 use crate::history::linearizability::history::{CodeIds, Event, OPEN, Operation, Response, Role};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
@@ -45,13 +42,12 @@ struct Element {
     earliest: Event,
     /// The first completion of an add. It is present after that.
     latest: Event,
-    /// The add that returned true, which means that the element was new; `NONE` if there is none.
+    /// The add that returned true; `NONE` if there is none.
     inserter: u32,
     /// The index of the first read that contains it, or `NONE`.
     first_read: u32,
 }
 
-/// A read of the whole set.
 struct SetRead {
     op_index: u32,
     /// The ids of the elements, sorted.
@@ -59,7 +55,6 @@ struct SetRead {
 }
 
 /// Checks a history of adds and whole-set reads, in O(n log n) for n operations and read elements.
-/// `compounds` decodes the results of the reads.
 pub fn check(operations: &[Operation], compounds: Compounds) -> Verdict {
     // A pending removal may have made the set shrink. Pending reads show nothing, and are ignored.
     let is_unsupported = |operation: &&Operation| !matches!(operation.role, Role::Put | Role::Scan);

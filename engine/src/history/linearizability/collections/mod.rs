@@ -8,18 +8,20 @@
 //! dequeue() -> a       5        6
 //! ```
 //!
-//! Wherever the calls take effect, `a` is in the queue from 2 to 5. That is its *presence interval*. The
-//! second call lies inside it, so it cannot have found the queue empty.
+//! Wherever the calls take effect, `a` is in the queue from 2 to 5. The second call lies inside that time, so
+//! it cannot have found the queue empty.
 //!
-//! A *put* inserts a value, a *take* removes one, and a *read* peeks at one. An operation's *window* is the
-//! period in which it can take effect. A presence interval lasts from the end of the put's window to the
-//! start of the take's. Times are *positions*, which number the invocations and completions from 1.
-//! Operations take effect between them: *gap* g lies between positions g and g + 1.
+//! * `values`: groups the operations by value, and computes their windows.
+//! * `bag`, `queue`, `stack`, `priority_queue`: decide their types from those windows.
+//! * `coverage`, `stabbing`: the data structures of `stack`.
+//! * `sets_and_locks`, `grow_only_sets`: have algorithms of their own, and allow repeated values.
 //!
-//! * `values` computes the windows, from which `bag`, `queue`, `stack` and `priority_queue` decide their
-//!   types;
-//! * `coverage` and `stabbing` are the data structures of `stack`;
-//! * `sets_and_locks` and `grow_only_sets` have algorithms of their own, and allow repeated values.
+//! Terms:
+//!
+//! * An operation's *window* is the period in which it can take effect.
+//! * A value's *presence interval* lasts from the end of its put's window to the start of its take's.
+//! * Operations take effect between events: *gap* g lies between the event positions g and g + 1.
+//! * A value is *untaken* if no completed take returned it.
 //!
 //! Sources: Lee and Mathur, "Efficient decrease-and-conquer linearizability monitoring", OOPSLA 2025 (arXiv
 //! 2410.04581); Abdulla, Grahn, Jonsson, Krishna, Mishra, "Efficient linearizability monitoring", PLDI 2025
@@ -56,8 +58,7 @@ pub enum Discipline {
 
 /// Checks one collection.
 ///
-/// A pending take may or may not have happened, and its result is unknown. It may have removed any *untaken*
-/// value: one that no completed take returned. Three assumptions are tried in turn:
+/// A pending take may have removed any untaken value, or none. Three assumptions are tried in turn:
 ///
 /// 1. The pending takes removed nothing. If that is linearizable, so is the history.
 /// 2. Any number of untaken values may be removed once the first pending take is invoked. This allows more
@@ -93,8 +94,7 @@ pub fn check(operations: &[Operation], discipline: Discipline) -> Verdict {
     )
 }
 
-/// Checks a set: element by element, or as a grow-only set if a *scan*, a read of the whole set, completed.
-/// `compounds` gives the elements of a scan's result.
+/// Checks a set: element by element, or as a grow-only set if a read of the whole set completed.
 pub fn check_set(operations: &[Operation], compounds: Compounds) -> Verdict {
     if operations.iter().any(|operation| operation.role == Role::Scan && !operation.is_pending()) {
         return grow_only_sets::check(operations, compounds);

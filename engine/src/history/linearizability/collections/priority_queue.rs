@@ -8,12 +8,11 @@
 //! poll() -> 9    7        8
 //! ```
 //!
-//! A value is certainly present from the end of its put (`insert`) to the start of its take (`poll`): its
-//! *presence interval*. That of 9 is 2 to 7. If the greatest value comes first, 5 cannot be returned in that
+//! The presence interval of 9 is 2 to 7. If the greatest value comes first, 5 cannot be returned in that
 //! time, so the history is violated.
 //!
-//! In general, an operation that returns a value needs a *free* point: one outside the presence intervals of
-//! all values of higher priority. Such an operation is a take, or a *read*, which only peeks at the value.
+//! In general, an observer of a value needs a *free* point: one outside the presence intervals of all values
+//! of higher priority.
 //!
 //! That condition is also sufficient. Put each value as late as possible, and take it at the first free point
 //! of its take. Suppose that `poll() -> 5` above returned only at 9. The value 5 is then taken just after 7,
@@ -21,11 +20,6 @@
 //! value loses a free point.
 //!
 //! So `check` visits the values from the highest priority down, and marks their presence intervals in `Gaps`.
-//! A *gap* is the time between two consecutive events, and a *window* is the period in which an operation can
-//! take effect.
-//!
-//! `Values` has the operations grouped by value, and has already checked each value by itself. A value is
-//! given by its `code`, the integer by which the history stores it.
 
 use super::bag::Gaps;
 use super::values::{Value, Values, Window};
@@ -58,8 +52,6 @@ pub fn check(values: &Values, least_first: bool) -> Verdict {
         let take = (value.take, value.take_window);
         let mut observers = reads.iter().map(|read| (read.op_index, read.window)).chain([take]);
         if let Some((op_index, window)) = observers.find(|&(_, window)| !has_free_gap(window, &mut gaps)) {
-            // The violation lists the put, the operation that has no free gap, and the puts of a few higher
-            // values whose presence intervals cover its window.
             let is_higher =
                 |other: &&Value| other.has_presence_interval() && (other.code < value.code) == least_first;
             let range = window.gaps(values.end);

@@ -8,12 +8,11 @@
 //! dequeue() -> a   7        8
 //! ```
 //!
-//! Here `a` was certainly put (enqueued) before `b`, and certainly taken (dequeued) after it. Each operation
-//! has a *window*, the period in which it can take effect, and "certainly before" means that one window ends
-//! before the other starts. Puts and takes are linearizable unless there is such a pair of values (Henzinger,
-//! Sezgin, Vafeiadis 2013). The values need one order that extends both "put certainly before" and "taken
-//! certainly before". Both relations are interval orders, so any cycle in their union implies one of length
-//! two. That is why pairs suffice.
+//! Here `a` was certainly put before `b`, and certainly taken after it. "Certainly before" means that one
+//! window ends before the other starts. Puts and takes are linearizable unless there is such a pair of values
+//! (Henzinger, Sezgin, Vafeiadis 2013). The values need one order that extends both "put certainly before"
+//! and "taken certainly before". Both relations are interval orders, so any cycle in their union implies one
+//! of length two. That is why pairs suffice.
 //!
 //! A peek shows that its value is at the head, where no other can be at the same time. So `trim_windows`
 //! first shortens the windows of the other values' peeks and takes. They are still intervals, so pairs still
@@ -22,16 +21,6 @@
 //! Empty results are checked separately, by `bag`. An empty result needs a point at which no value is
 //! certainly present. Each value can be placed wholly before or wholly after that point, whatever the order
 //! of the values.
-//!
-//! The input, `Values`, has a `Value` for each enqueued value, and a `Read` for each peek that returned one.
-//! Times are *positions* in the order of all events. A `Value` has:
-//!
-//! * `put` and `take`, the indices of these operations, and their windows. If no completed take returned the
-//!   value, `take` is `NONE`. Its window then starts at `values.end`, after all events, unless the caller
-//!   assumes that a take which never completed has removed the value.
-//! * `first_observed` and `last_observed`. An *observer* is a peek or take that returned the value. These are
-//!   the earliest end and the latest start of an observer's window, each with its operation. The put's window
-//!   ends by the first of them, and the take's starts no earlier than the second.
 
 use super::bag;
 use super::values::{NONE, Read, Value, Values, Window};

@@ -1,8 +1,7 @@
 //! Linearizability of a Boolean state: whether a set has one element, or whether a lock is held.
 //!
-//! A *put* (add, acquire) makes the state true, and a *take* (remove, release) makes it false. Such a change
-//! is a *flip*. The state starts as false. An operation is *open* between its invocation and its completion.
-//! A *pending* operation, such as one that timed out, never completes, and may or may not take effect.
+//! The state starts as false. A put (add, acquire) makes it true, and a take (remove, release) makes it
+//! false. Such a change is a *flip*.
 //!
 //! ```text
 //! call                   invoked  returned
@@ -22,8 +21,6 @@
 //! * If several open operations can make the flip, it uses the one that completes first. Suppose that two
 //!   successful adds complete at 6 and at 9. Both must flip the state, and the second can make any later flip
 //!   that the first could. A pending add has no deadline and need not flip at all, so it is used last.
-//!
-//! The result is a `Verdict`, with the *rows* (indices in the history) of the operations that explain it.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -51,11 +48,10 @@ fn requirement_of(operation: &Operation) -> Requirement {
     match (operation.role, operation.response) {
         (Role::Read, Response::True) => Requirement::Observe(true),
         (Role::Read, Response::False) => Requirement::Observe(false),
-        // Sets and locks have no compare-and-set. A scan reads a whole set, and occurs here only if it is
-        // pending, since histories with completed scans go to another checker.
+        // Sets and locks have no compare-and-set. A scan occurs here only if it is pending, since histories
+        // with completed scans go to another checker.
         (Role::Read | Role::CompareAndSet | Role::Scan, _) => Requirement::None,
         (_, Response::Pending) => Requirement::MaybeEnsure(target),
-        // `Done` is a completion without a Boolean result.
         (_, Response::Done) => Requirement::Ensure(target),
         (_, Response::True) => Requirement::Flip(target),
         // An add that returns false found the element present; a remove found it absent.
@@ -116,7 +112,6 @@ pub fn check_lock(operations: &[Operation]) -> Verdict {
 struct BooleanSweep<'a> {
     operations: &'a [Operation],
     state: bool,
-    /// Per operation: whether it has taken effect.
     linearized: Vec<bool>,
     /// Per target state: the open `Flip` operations as (completion, operation), earliest completion first.
     required_flips: [BinaryHeap<Reverse<(u32, u32)>>; 2],
@@ -138,7 +133,6 @@ impl<'a> BooleanSweep<'a> {
         }
     }
 
-    /// Runs the sweep, and stops at the first operation that completes but cannot take effect.
     fn find_violation(mut self) -> Option<Verdict> {
         let mut events: Vec<(u32, u32, bool)> = Vec::with_capacity(2 * self.operations.len());
         for (op_index, operation) in (0_u32..).zip(self.operations) {
@@ -240,7 +234,6 @@ impl<'a> BooleanSweep<'a> {
             }
             Requirement::None => false,
         };
-        // `OPEN` is the completion time of a pending operation, which is later than all others.
         let earlier = self.operations.iter().filter(|other| other.invoked < operation.returned.min(OPEN - 1));
         let mut rows: Vec<u32> = earlier.map(|other| other.row).filter(|&row| row != operation.row).collect();
         rows.drain(..rows.len().saturating_sub(MAX_CONTEXT_ROWS));

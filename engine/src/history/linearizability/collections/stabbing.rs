@@ -56,7 +56,6 @@ impl StabbingTree {
         // The leaves `from..to` are the group's intervals that start at or before the point.
         let from = if group == 0 { 0 } else { self.starts.partition_point(|&start| start < (group, 0)) };
         let to = self.starts.partition_point(|&start| start <= (group, point));
-        // Such an interval contains the point if it ends at or after it. `max_ends` stores each end plus 1.
         let leaf = self.find_leaf(from, to, point + 1)?;
         let mut node = leaf;
         self.max_ends[node] = 0;

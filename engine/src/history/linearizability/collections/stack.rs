@@ -9,9 +9,8 @@
 //! pop() -> a   7        8
 //! ```
 //!
-//! A value is certainly present from the end of its put (push) to the start of its take (pop): its *presence
-//! interval*. That of `a` is 2 to 7, and that of `b` is 4 to 5. The push and the pop of `a` can take effect
-//! outside both, when the stack may be empty. So `a` can be the bottom value, and is removed from the
+//! The presence interval of `a` is 2 to 7, and that of `b` is 4 to 5. The push and the pop of `a` can take
+//! effect outside both, when the stack may be empty. So `a` can be the bottom value, and is removed from the
 //! history. Then the same is true of `b`, and the history is linearizable. If the pops returned `a` and then
 //! `b`, the push of `b` would be inside the interval of `a`, and the pop of `a` inside that of `b`. Neither
 //! could be removed: a violation.
@@ -21,11 +20,7 @@
 //! no backtracking. A value without a presence interval can be pushed and popped at one point, and is
 //! ignored.
 //!
-//! An operation's *window* is the period in which it can take effect. It is *placed* once such a point is
-//! found in its window. A *gap* is the time between two consecutive events.
-//!
-//! The input, `Values`, has the operations grouped by value, with their windows. A value that is never popped
-//! has a take window at the end of the history, so it is present until then.
+//! An operation is *placed* once such a point is found in its window.
 
 use super::bag;
 use super::coverage::CoverageTree;
@@ -47,8 +42,8 @@ const NONE: u32 = u32::MAX;
 
 /// The state of the bottom-up removal.
 ///
-/// Time is divided into *segments*: runs of gaps between consecutive end points of presence intervals. A
-/// value *covers* the segments of its presence interval. A *read* is a peek. The example at the top has five:
+/// Time is divided into *segments*, which lie between consecutive end points of presence intervals. A value
+/// covers the segments of its presence interval. The example at the top has five:
 ///
 /// ```text
 /// segment      0         1         2        3          4
@@ -76,13 +71,9 @@ struct StackChecker<'a> {
     unplaced_counts: Vec<u32>,
     /// Values whose operations are all placed, and that can be removed.
     ready: Vec<u32>,
-    /// Reports each segment once, as soon as at most one of the remaining values covers it.
     coverage: CoverageTree,
-    /// The windows of all operations. Window 2v belongs to the put of value v, and 2v + 1 to its take. Those
-    /// of the reads follow.
-    ///
-    /// A `StabbingTree` holds intervals in groups, and `pop_containing(group, segment)` removes and returns
-    /// one that contains the segment. Here all are in group 0.
+    /// The windows of all operations, in group 0. Window 2v belongs to the put of value v, and 2v + 1 to its
+    /// take. Those of the reads follow.
     windows: StabbingTree,
     /// The windows of the reads again, with the value as the group, for the exclusive segments.
     read_windows: StabbingTree,
@@ -142,7 +133,6 @@ impl<'a> StackChecker<'a> {
         }
     }
 
-    /// Removes values until none is left, or none can be removed.
     fn run(mut self) -> Verdict {
         let mut uncovered = Vec::new();
         self.coverage.drain_uncovered(&mut uncovered);
@@ -195,7 +185,6 @@ impl<'a> StackChecker<'a> {
         }
     }
 
-    /// Counts one more operation of a value as placed.
     fn place_operation(&mut self, value: u32) {
         let unplaced = &mut self.unplaced_counts[value as usize];
         *unplaced -= 1;
@@ -204,7 +193,6 @@ impl<'a> StackChecker<'a> {
         }
     }
 
-    /// Reports the values that could not be removed.
     fn violation(&self) -> Verdict {
         let is_blocked = |&index: &usize| self.unplaced_counts[index] > 0;
         let blocked = (0..self.present.len())
@@ -217,7 +205,7 @@ impl<'a> StackChecker<'a> {
 
 /// A partition of the gaps into segments, split at the ends of presence intervals.
 struct Segments {
-    /// The segment of each gap, including the gap after `end`. Gap g lies between the events g and g + 1.
+    /// The segment of each gap, including the gap after `end`.
     gap_segments: Vec<u32>,
     count: u32,
     /// A position after all events.

@@ -1,8 +1,8 @@
-//! Groups a collection's operations by value, and derives each operation's *window*: the period in which it
-//! can take effect. The checkers of queues, stacks, priority queues and bags start from this.
+//! Groups a collection's operations by value, and derives each operation's window. The checkers of queues,
+//! stacks, priority queues and bags start from this.
 //!
-//! A *put* inserts a value, a *take* removes it, and a *read* peeks at it. A value is put before it is read,
-//! and read before it is taken, so its operations narrow each other's windows:
+//! A value is put before it is read, and read before it is taken, so its operations narrow each other's
+//! windows:
 //!
 //! ```text
 //! call             invoked  returned  window
@@ -11,16 +11,8 @@
 //! dequeue() -> a   4        5         4 to 5
 //! ```
 //!
-//! From the end of its put's window to the start of its take's, here from 3 to 4, a value is certainly in the
-//! collection. That is its *presence interval*.
-//!
-//! `Values::new` also finds the violations that a single value shows, such as being taken twice. Operations
-//! are identified by their index in `Values::operations`, and values in the history by an integer *code*.
-//! A verdict cites an operation by its *row* in the whole history. `NIL` is the code of an empty result.
-//!
-//! Times are *positions*, which number the invocations and completions from 1. An `Event` is a position with
-//! the operation that it comes from. A *pending* operation never completed, and may or may not have taken
-//! effect. Its `returned` is `OPEN`. A value is *observed* if a completed read or take returned it.
+//! Here the presence interval is 3 to 4. `Values::new` also finds the violations that a single value shows,
+//! such as being taken twice.
 
 use crate::history::linearizability::history::{CodeIds, Event, OPEN, Operation, Role};
 use crate::history::linearizability::verdict::{Rule, Unsupported, Verdict};
@@ -30,14 +22,10 @@ use crate::util::csr::RowOffsets;
 /// No operation.
 pub const NONE: u32 = u32::MAX;
 
-/// An assumption about what the pending takes removed. An *untaken* value is one that no completed take
-/// returned.
-///
-/// The caller tries several. A history that passes under any but `Unlimited` is linearizable. One that fails
-/// under `Unlimited` is not.
+/// An assumption about what the pending takes removed. A history that passes under any but `Unlimited` is
+/// linearizable. One that fails under `Unlimited` is not.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum PendingTakes {
-    /// They removed none.
     Nothing,
     /// Any value may be removed after the first pending take's invocation. This over-approximates.
     Unlimited,
@@ -55,9 +43,8 @@ pub struct Window {
 }
 
 impl Window {
-    /// Returns the *gaps* in which the operation can take effect. Gap g lies between positions g and g + 1,
-    /// so the window 2 to 4 has the gaps 2 and 3. A window that reaches `end` (see `Values`) has no upper
-    /// bound, and also includes the gap after `end`.
+    /// Returns the gaps in which the operation can take effect: the window 2 to 4 has the gaps 2 and 3. A
+    /// window that reaches `Values::end` has no upper bound, and also includes the gap after `end`.
     pub fn gaps(&self, end: u32) -> std::ops::Range<u32> {
         self.from..if self.to >= end { end + 1 } else { self.to }
     }
@@ -72,22 +59,21 @@ pub struct Value {
     /// The operation that removed it, or `NONE` if there is no known one.
     pub take: u32,
     pub put_window: Window,
-    /// The empty window at `Values::end` if the value was not taken.
+    /// The empty window at `Values::end` if the value is untaken, unless a pending take is assumed to have
+    /// removed it.
     pub take_window: Window,
-    /// The earliest end of the window of an *observer*: a read or take that returned it. Without one, `end`.
+    /// The earliest end of an observer's window; without an observer, `end`. The put's window ends by then.
     pub first_observed: Event,
-    /// The latest start of such a window. Without an observer, 0.
+    /// The latest start of such a window; without an observer, 0. The take's window starts no earlier.
     pub last_observed: Event,
 }
 
 impl Value {
-    /// Records that an operation returned this value at some point in `window`.
     pub fn add_observer(&mut self, op_index: u32, window: Window) {
         self.first_observed = self.first_observed.min(Event::new(window.to, op_index));
         self.last_observed = self.last_observed.max(Event::new(window.from, op_index));
     }
 
-    /// Returns whether its put's window ends before its take's window starts.
     pub fn has_presence_interval(&self) -> bool {
         self.put_window.to < self.take_window.from
     }
@@ -139,7 +125,6 @@ impl<'a> Values<'a> {
         Ok(values)
     }
 
-    /// Returns the number of values that no completed take returned.
     pub fn untaken_count(&self) -> usize {
         self.values.iter().filter(|value| value.take == NONE).count()
     }
@@ -165,7 +150,6 @@ impl<'a> Values<'a> {
         Window { from: operation.invoked, to: operation.returned.min(self.end) }
     }
 
-    /// Fills `values`, `reads`, `empty_results` and `pending_takes`.
     fn group_by_value(&mut self) -> Result<(), Verdict> {
         let mut code_ids = CodeIds::with_capacity(self.operations.len() / 2);
         let mut groups: Vec<CodeOperations> = Vec::new();
@@ -243,14 +227,8 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Enforces that a value is put before it is read or taken, and read before it is taken.
-    ///
-    /// 1. The take is recorded as the value's first observer.
-    /// 2. Each read is cut to the time from the start of the put to the end of the take, and is recorded too.
-    /// 3. The put must end by `first_observed`. In the example at the top, that moves its end from 6 to 3.
-    ///    The take cannot start before `last_observed`, or before the put starts.
-    ///
-    /// A window that would become empty is a violation.
+    /// Enforces that a value is put before it is read or taken, and read before it is taken. A window that
+    /// would become empty is a violation.
     fn narrow_windows(&mut self) -> Result<(), Verdict> {
         for value in &mut self.values {
             if value.take != NONE {

@@ -1,8 +1,5 @@
 //! Groups a register's operations into blocks, and computes the zone of each.
 //!
-//! A *block* is a write with all operations that depend on it, so that no other write can take effect among
-//! them. Its *zone* lies between its first completion and its last invocation.
-//!
 //! ```text
 //! call          invoked  returned  block  zone
 //! write(1)      1        2         A      2 to 7
@@ -15,16 +12,8 @@
 //! Within a block, the order is fixed: the write, its reads, the compare-and-set that replaced its value, the
 //! reads of the new value, and so on. `compute_zones` checks that real time allows this order. That needs the
 //! writer of each value that was read, so such a value must have been written only once.
-//! The caller then compares the zones of different blocks.
 //!
-//! An operation *observes* a value if it read it, or is a successful compare-and-set that expected it. A
-//! *pending* operation has no response, and may or may not have taken effect. A write has the role `Put`. A
-//! compare-and-set has its new value in `value`, and the response `False` if its comparison failed.
-//!
-//! Three kinds of number occur. A *code* is the integer that stands for a value. An `op_index` is an index
-//! into the register's operations, and a *row* one into the whole history, by which a verdict cites an
-//! operation. Two numbers above all real ones take the place of an `op_index`: `INITIAL` for the write of the
-//! initial value, and the still greater `NONE`.
+//! `INITIAL` and `NONE` are above every real `op_index`, and `NONE` is the greater.
 
 use super::zones::{INITIAL, NONE, Zone};
 use crate::history::linearizability::history::{CodeIds, Event, Operation, Response, Role};
@@ -55,7 +44,6 @@ impl RegisterValue {
     }
 }
 
-/// Returns whether the operation is a write, or a compare-and-set that may have changed the value.
 fn may_write(operation: &Operation) -> bool {
     match operation.role {
         Role::Put => true,
@@ -95,7 +83,6 @@ pub fn compute_zones(operations: &[Operation], initial: i64) -> Result<Vec<Zone>
     Ok(zones)
 }
 
-/// A register's operations, grouped by value.
 struct RegisterHistory<'a> {
     operations: &'a [Operation],
     /// Maps the code of a value to its index in `values`.
@@ -133,7 +120,6 @@ impl<'a> RegisterHistory<'a> {
         &self.values[self.code_ids.get(code).expect("every code of an operation that writes has a number")]
     }
 
-    /// Records that a read or a compare-and-set found the value with this code.
     fn observe(&mut self, code: i64, op_index: u32) {
         let operations = self.operations;
         let operation = &operations[op_index as usize];
@@ -197,7 +183,6 @@ impl<'a> RegisterHistory<'a> {
         }
     }
 
-    /// Returns the zones of the blocks whose values were observed.
     fn observed_zones(&self) -> Result<Vec<Zone>, Verdict> {
         let mut zones = Vec::with_capacity(self.values.len());
         let mut visited = vec![false; self.values.len()];

@@ -25,7 +25,6 @@ mod zones;
 use super::history::Operation;
 use super::verdict::{Unsupported, Verdict};
 
-/// Checks one register. `initial` is the code of its initial value.
 pub fn check(operations: &[Operation], initial: i64) -> Verdict {
     let zones = match blocks::compute_zones(operations, initial) {
         Ok(zones) => zones,

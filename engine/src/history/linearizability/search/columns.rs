@@ -8,17 +8,9 @@
 //! 3    y    write(1)         1       0        0
 //! ```
 //!
-//! Each key is an *object*. A *request* is a function with its argument, and a *class* is a request with its
-//! result. The specification treats all operations of a class alike, so its steps are cached by class.
-//!
 //! `Operations` is built once for a history. Python may then run many searches on it, each with a
-//! `Projection`, as it does to minimise a witness.
-//!
-//! Keys, arguments and results are integer *codes*. The outcome `FAIL` means that an operation had no effect,
-//! and `INFO` that it may have had one, with an unknown result. `invoked` and `returned` are *positions*,
-//! ranks among all events; `returned` is `NEVER` without a completion. An *optional* operation may be left
-//! out of a linearization. A *witness* is a small set of operations that shows a violation. To find one,
-//! Python *weakens* operations, by making them optional or removing them, and searches again.
+//! `Projection`. To minimise a witness, it weakens operations, by making them optional or removing them, and
+//! searches again.
 
 use super::timeline::{SearchOperation, StateEffect, Timeline};
 use crate::history::reading::{FAIL, INFO, NEVER, NIL};
@@ -34,7 +26,7 @@ const OPTIONAL: u8 = 1;
 /// The operation is left out.
 const REMOVED: u8 = 2;
 
-/// The columns of a history, with one row for each operation. `function` is an index into its list of names.
+/// The columns of a history. `function` is an index into its list of names.
 pub struct OperationColumns {
     pub process: Vec<i64>,
     pub function: Vec<u16>,
@@ -54,11 +46,10 @@ pub struct Operations {
     pub keys: Vec<i64>,
     /// Per object: its rows, in ascending order.
     rows: Vec<Vec<u32>>,
-    /// This and the following fields are indexed by row.
+    /// This and the following fields are indexed by history row.
     class: Vec<u32>,
     request: Vec<u32>,
     process: Vec<u32>,
-    /// Whether the result is unknown.
     is_indeterminate: Vec<bool>,
     invoked: Vec<i64>,
     returned: Vec<i64>,
@@ -66,11 +57,9 @@ pub struct Operations {
 
 /// Selects and relabels the operations for one search.
 pub struct Projection<'a> {
-    /// Per class of this history: its id in the cache of the specification's steps, which has its own
-    /// numbers.
+    /// Per class of this history: its id in the `SpecStepCache`, which has its own numbers.
     pub classes: &'a [u32],
-    /// Per class of this history: its `StateEffect` as a number, which says whether it only reads the state,
-    /// overwrites it blindly, or updates it.
+    /// Per class of this history: its `StateEffect` as a number.
     pub effects: &'a [u8],
     /// Per row: `KEPT`, `OPTIONAL` or `REMOVED`. Empty keeps all rows.
     pub weakening: &'a [u8],
@@ -161,7 +150,6 @@ impl Operations {
         }
     }
 
-    /// Returns the events of an object under a projection.
     pub fn timeline(&self, object: usize, projection: &Projection) -> Timeline {
         Timeline::new(self.object_operations(object, projection))
     }

@@ -1,22 +1,16 @@
 //! The set of configurations of the linearizability search, without those that another one makes redundant.
 //!
-//! An operation is *open* between its invocation and its completion, and has a *slot*, its index in bit sets
-//! of `W` words. A *configuration* is one way to linearize the events so far: the specification's state, and
-//! the open operations that have already taken effect.
-//!
-//! Suppose that a register has the value 1, and that a `write(1)` has timed out, so that it is *optional*: it
-//! need never take effect. One configuration has linearized that write, and another has not. The second can
-//! do all that the first can, and still has the write for later. So it *dominates* the first, which is
-//! dropped.
+//! Suppose that a register has the value 1, and that a `write(1)` has timed out, so that it is optional. One
+//! configuration has linearized that write, and another has not. The second can do all that the first can,
+//! and still has the write for later. So it *dominates* the first, which is dropped.
 //!
 //! In general, two configurations are *comparable* if they have the same state and have linearized the same
-//! required updates, apart from the blind writes described below. One then dominates the other if it is at
-//! least as well placed for each other open operation, as in the table at the end.
+//! required updates, apart from blind writes. One then dominates the other if it is at least as well placed
+//! for each other open operation, as in the table below.
 //!
-//! A *blind write* is always enabled, and its resulting state does not depend on the previous one. So it can
-//! be linearized just before another blind write, where nothing observes it. Once one blind write takes
-//! effect, the other open ones are therefore *hidden*: they are not required to take effect any more, but
-//! still may.
+//! A blind write can be linearized just before another blind write, where nothing observes it. Once one blind
+//! write takes effect, the other open ones are therefore *hidden*: they are not required to take effect any
+//! more, but still may.
 //!
 //! ```text
 //! operation      better            worse            because the better configuration
@@ -32,6 +26,7 @@
 use crate::util::bit_set::FixedBitSet;
 use crate::util::hashing::hash;
 
+/// One way to linearize the events so far.
 #[derive(Clone, Copy)]
 pub struct Configuration<const W: usize> {
     /// The slots of the open operations that have taken effect.
@@ -39,10 +34,8 @@ pub struct Configuration<const W: usize> {
     /// Blind writes that may have taken effect unobserved, because another blind write did after their
     /// invocation.
     pub hidden: FixedBitSet<W>,
-    /// The number of the specification's state.
     pub state: u32,
-    /// If the search records its steps, to reconstruct a linearization later: the number of this
-    /// configuration's last step in that record, the `Trail`. Otherwise 0.
+    /// If the search is recording: the number of this configuration's last entry in the `Trail`. Otherwise 0.
     pub trail: u32,
 }
 
@@ -51,9 +44,7 @@ pub struct Configuration<const W: usize> {
 pub struct OpenSlots<const W: usize> {
     /// Updates that must take effect, other than blind writes.
     pub required: FixedBitSet<W>,
-    /// Read-only operations.
     pub read_only: FixedBitSet<W>,
-    /// Updates that may never take effect.
     pub optional: FixedBitSet<W>,
     /// Blind writes that must take effect, possibly unobserved.
     pub blind: FixedBitSet<W>,
@@ -98,10 +89,10 @@ const MAX_UNINDEXED_ITEMS: usize = 12;
 
 /// A set of configurations in which none dominates another.
 ///
-/// An *item* is a stored configuration. A dominated item is only marked, so that the indices stay valid. An
-/// insertion compares the candidate with the items of one *chain*, a list that is linked from newer items to
-/// older ones. While the set is small, one chain has all items. Later each chain has the items that are
-/// comparable to each other, and a hash table finds it.
+/// A dominated item is only marked, so that the indices stay valid. An insertion compares the candidate with
+/// the items of one chain, a list that is linked from newer items to older ones. While the set is small, one
+/// chain has all items. Later each chain has the items that are comparable to each other, and a hash table
+/// finds it.
 pub struct Configurations<const W: usize> {
     items: Vec<Configuration<W>>,
     /// Per item: whether a later insertion superseded it.
@@ -260,7 +251,6 @@ impl<const W: usize> Configurations<W> {
         bucket
     }
 
-    /// Builds a larger hash table, and links the items into its chains.
     fn reindex(&mut self, open_slots: &OpenSlots<W>) {
         let size = (4 * self.items.len()).next_power_of_two();
         self.index.clear();

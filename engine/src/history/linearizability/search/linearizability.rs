@@ -1,7 +1,7 @@
 //! The search for a linearization of one object, breadth-first over its invocations and completions.
 //!
-//! An operation is *open* between those two events. The search keeps a set of *configurations*: each is a
-//! state of the specification, with the open operations that have already taken effect. For a queue:
+//! The search keeps a set of configurations: each is a state of the specification, with the open operations
+//! that have already taken effect. For a queue:
 //!
 //! ```text
 //! event                      configurations afterwards
@@ -21,32 +21,20 @@
 //! These reductions keep the set small without losing a linearization:
 //!
 //! * A read-only operation takes effect as soon as the state allows it. Deferring it gains nothing.
-//! * Open operations of one *class* (function, argument and result) are interchangeable, so they take effect
-//!   in order of completion.
-//! * A *blind write* leads to the same state from every state. It takes effect before its completion only if
-//!   an open operation can observe that state. Otherwise it is either overwritten unobserved, or can wait.
-//! * A blind write that may have been overwritten unobserved is not required any more, but stays available
-//!   until it completes.
-//! * An *optional* operation, such as one that timed out, never goes before a required one with the same
-//!   effect.
+//! * Open operations of one class are interchangeable, so they take effect in order of completion.
+//! * A blind write takes effect before its completion only if an open operation can observe its state.
+//!   Otherwise it is either overwritten unobserved, or can wait.
+//! * A blind write that may have been overwritten unobserved (`Configuration::hidden`) is not required any
+//!   more, but stays available until it completes.
+//! * An optional operation never goes before a required one with the same effect.
 //! * A configuration is dropped if another can do all that it can (see `configurations`).
-//!
-//! An *update* is any operation that is not read-only. The `StepOracle` answers which states an operation of
-//! a class can lead to from a state; both are numbers. It may have to call Python, so it works in batches:
-//! `request` queues a question, `flush` gets the answers, and `entry` reads one. An operation is *disabled*
-//! in a state in which its recorded result is impossible.
-//!
-//! A configuration has two sets of open operations. `linearized` has those that have taken effect. `hidden`
-//! has the blind writes that were open when some blind write took effect. A hidden write may count as having
-//! taken effect just before that one, where nothing could observe it. It may instead still take effect later.
 
 use super::configurations::{Configuration, Configurations, OpenSlots};
 use super::oracle::{SearchStop, StepOracle};
 use super::timeline::{SearchOperation, Timeline};
 use crate::util::bit_set::FixedBitSet;
 
-/// A tree of linearization steps, from which a configuration's order can be reconstructed. The field `trail`
-/// of a configuration is the number of its last entry.
+/// A tree of linearized operations, from which a configuration's order can be reconstructed.
 #[derive(Default)]
 pub struct Trail {
     /// Entry number n is at index n - 1. The number 0 stands for the empty order.
@@ -81,18 +69,13 @@ impl Trail {
 /// Flags a trail operation that took effect just before the first blind write after its invocation.
 pub const UNOBSERVED: u32 = 1 << 31;
 
-/// The search on one object. The caller passes each event of the timeline to `step`, in order.
-///
-/// Operations are indices into the timeline. An open one also has a *slot*, its index in bit sets of `W`
-/// words.
+/// The search on one object. The caller passes each event of the timeline to `step`, in order. Operations are
+/// indices into the timeline.
 pub struct Sweep<'t, const W: usize> {
     timeline: &'t Timeline,
-    /// The slots of the open operations, by kind. `Configurations::insert` needs them to compare two
-    /// configurations.
     open_slots: OpenSlots<W>,
-    /// Open operations that change the state, in order of completion.
+    /// In order of completion.
     open_updates: Vec<u32>,
-    /// Open read-only operations.
     open_reads: Vec<u32>,
     /// Per slot: the open operations of the same class that must take effect first.
     predecessors: Vec<FixedBitSet<W>>,
@@ -155,7 +138,6 @@ impl<'t, const W: usize> Sweep<'t, W> {
         Ok(is_linearizable)
     }
 
-    /// Records all further steps in `trail`.
     pub fn start_recording(&mut self) {
         self.trail.is_recording = true;
     }
@@ -214,7 +196,6 @@ impl<'t, const W: usize> Sweep<'t, W> {
         Ok(())
     }
 
-    /// Forgets an operation that has completed.
     fn release_slot(&mut self, index: u32, operation: SearchOperation) {
         let slot = operation.slot;
         if operation.is_read_only() {
@@ -313,7 +294,6 @@ impl<'t, const W: usize> Sweep<'t, W> {
         Ok(())
     }
 
-    /// Fills `successors` with (operation, next state).
     fn find_successors(
         &mut self,
         from: &Configuration<W>,
@@ -338,10 +318,9 @@ impl<'t, const W: usize> Sweep<'t, W> {
             let operation = self.operation(index);
             let entry = oracle.entry(from.state, operation.class);
             for &state in oracle.cache.states(&entry) {
-                // A *deferrable* operation is optional, has no known result, and never completes. If a
-                // required operation can make the same step, that one goes first: the deferrable one can take
-                // its place at any later time. Deferrable operations are at the end of `open_updates`, so the
-                // required ones have been listed by now.
+                // A required operation that makes the same transition goes before a deferrable one.
+                // Deferrable operations are at the end of `open_updates`, so the required ones have been
+                // listed by now.
                 if !operation.is_deferrable() || !self.has_required_equivalent(operation.request, state) {
                     self.successors.push((index, state));
                 }
@@ -358,7 +337,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
     /// write(1). Linearizing that other write directly gives the same state, and makes write(1) hidden, so
     /// nothing is lost. The target is always kept, since it cannot wait.
     ///
-    /// Also caches the steps of the open reads from each successor state, for `linearize_reads`.
+    /// Also caches the transitions of the open reads from each successor state, for `linearize_reads`.
     fn prune_unobserved(
         &mut self,
         from: &Configuration<W>,
@@ -367,7 +346,6 @@ impl<'t, const W: usize> Sweep<'t, W> {
     ) -> Result<(), SearchStop> {
         let timeline = self.timeline;
         let operation_at = |index: u32| &timeline.operations[index as usize];
-        // Here "open" also requires that the operation is not linearized in `from`.
         let is_open = |index: &&u32| !from.linearized.contains(operation_at(**index).slot);
         let may_be_unobserved = |index: u32| index != target && operation_at(index).is_blind();
         let observers =
@@ -399,8 +377,7 @@ impl<'t, const W: usize> Sweep<'t, W> {
         Ok(())
     }
 
-    /// Returns whether `successors` has a required operation that leads to `state`, and has the same
-    /// `request`: the id of its function and argument.
+    /// Returns whether `successors` has a required operation with this request that leads to `state`.
     fn has_required_equivalent(&self, request: u32, state: u32) -> bool {
         self.successors.iter().any(|&(other, to)| {
             let other = self.operation(other);
@@ -408,7 +385,6 @@ impl<'t, const W: usize> Sweep<'t, W> {
         })
     }
 
-    /// Linearizes every enabled read-only operation.
     fn linearize_reads(&mut self, configuration: &mut Configuration<W>, oracle: &StepOracle) {
         for &index in &self.open_reads {
             let operation = &self.timeline.operations[index as usize];

@@ -2,35 +2,20 @@
 //!
 //! A history is linearizable exactly if the history of each object is (Herlihy and Wing 1990, theorem 1). One
 //! object may take hours while another has an obvious violation. So `check_objects` works in rounds: it gives
-//! each object 4,096 steps, then starts the undecided ones again with 262,144, and then runs the rest without
-//! a limit.
-//!
-//! `explain` searches one object again while recording its steps, and returns the longest valid order.
-//!
-//! The search (`Sweep`) goes through an object's invocations and completions. It keeps *configurations*, the
-//! possible outcomes of the events so far, and is *stuck* at a completion that leaves none.
-//!
-//! A configuration has a state of the specification, as a number, and the set `linearized` of the *open*
-//! operations (invoked but not completed) that have already taken effect. `sweep.current` has the
-//! configurations after the last successful event. The `StepOracle` computes the specification's transitions,
-//! and counts the search's steps against `step_limit`.
-//!
-//! A `Timeline` has one object's operations and events. Its `width` is the most operations that are open at
-//! once. An operation's *row* is its index in the whole history, and an event's *position* is its rank among
-//! all events of the history.
+//! each object 4,096 units of work, then starts the undecided ones again with 262,144, and then runs the rest
+//! without a limit.
 
 use super::linearizability::{Sweep, Trail, TrailEntry, UNOBSERVED};
 use super::oracle::{SearchStop, StepOracle};
 use super::timeline::{SearchOperation, Timeline};
 
-/// The step limit per object in each round, so that one hard object does not delay the others.
+/// The units of work per object in each round.
 const ROUND_STEP_LIMITS: [u64; 3] = [1 << 12, 1 << 18, u64::MAX];
 
-/// The progress and result of the search on one object.
 #[derive(Clone, Copy, Default)]
 pub struct ObjectProgress {
     pub is_decided: bool,
-    /// The row of the operation whose completion left no configuration.
+    /// The history row of the operation whose completion left no configuration.
     pub stuck_row: Option<u32>,
     /// The number of events processed; all of them if the object is linearizable.
     pub processed_events: usize,
@@ -100,7 +85,6 @@ fn check_object(
     }
 }
 
-/// Processes the events until the search is stuck or has seen them all.
 fn run_sweep<const W: usize>(
     timeline: &Timeline,
     initial: &[u32],
@@ -190,7 +174,7 @@ fn record_sweep<const W: usize>(
             (returned + best.linearized.count() as usize).saturating_sub(explanation.order.len());
     }
     if let Some(event) = timeline.events.get(end) {
-        // This step fails. It leaves in `waiting` the configurations that it reached by linearizing other
+        // This event fails. It leaves in `waiting` the configurations that it reached by linearizing other
         // open operations first. Their states are possible too.
         sweep.step(end, oracle)?;
         states.extend(sweep.waiting.iter().map(|configuration| configuration.state));
@@ -209,13 +193,10 @@ fn record_sweep<const W: usize>(
 
 /// Returns the operations of the trail that ends with the entry `last`, in order.
 ///
-/// The *trail* is a tree of the recorded steps, in which each entry refers to the one before it. Entries are
-/// numbered from 1, and 0 is the empty order.
-///
-/// A *blind* write leads to the same state from every state. If write(1) and write(2) overlap and nothing
-/// reads the 1, the search may linearize only write(2). When write(1) completes, it gets an entry with the
-/// flag `UNOBSERVED`. It is inserted here before the first blind write that took effect after its invocation,
-/// which gives write(1), write(2). If the recording has no such write, it is left out.
+/// If write(1) and write(2) overlap and nothing reads the 1, the search may linearize only write(2). When
+/// write(1) completes, it gets an entry with the flag `UNOBSERVED`. It is inserted here before the first
+/// blind write that took effect after its invocation, which gives write(1), write(2). If the recording has no
+/// such write, it is left out.
 fn reconstruct_order(timeline: &Timeline, trail: &Trail, last: u32) -> Vec<u32> {
     let mut entries = Vec::new();
     let mut entry = last;

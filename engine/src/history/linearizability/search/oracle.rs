@@ -1,19 +1,12 @@
-//! Gives the search the steps of the sequential specification, and enforces the search's limits.
+//! Gives the search the transitions of the sequential specification, and enforces the search's limits.
 //!
-//! A *step* applies a *class* of operations (a function, argument and result) to a state; both are numbers.
-//! The specification is Python code, and calling it is slow. So steps are cached, and missing ones are
-//! fetched in batches:
+//! Calling Python is slow. So transitions are cached, and missing ones are fetched in batches:
 //!
 //! ```text
-//! oracle.request(state, class);   // for each step that will be needed
+//! oracle.request(state, class);   // for each transition that will be needed
 //! oracle.flush()?;                // calls Python for those that are not cached
 //! oracle.entry(state, class)      // the successor states
 //! ```
-//!
-//! The *oracle* is the object that does this. It also counts *search steps*, which are something else: the
-//! units of the search's own work, each reported by a call of `tick`. `step_count`, `step_limit` and
-//! `StepLimit` refer to those. A history is checked one object (key) at a time, in *rounds* with growing
-//! limits on the search steps, so that one hard object does not delay the others.
 
 use std::error::Error;
 use std::time::{Duration, Instant};
@@ -29,7 +22,7 @@ pub enum SearchStop {
     TooManyOpen,
     /// Another object already violates linearizability.
     ViolationFound,
-    /// The step limit of the current round was reached.
+    /// `StepOracle::step_limit` was reached.
     StepLimit,
     /// The specification raised an exception.
     Failed(Box<dyn Error + Send + Sync>),
@@ -50,22 +43,22 @@ const TARGET_BATCH_DURATION: Duration = Duration::from_millis(2);
 /// The factor by which it grows, and its limit.
 const BATCH_GROWTH: usize = 16;
 const MAX_BATCH_SIZE: usize = 1 << 12;
-/// Search steps between two checks of the limits; a power of two.
+/// Units of work between two checks of the limits; a power of two.
 const STEPS_PER_CHECK: u64 = 512;
 
-/// The step cache, with the callback that fills it and the search's limits.
 pub struct StepOracle<'a> {
     pub cache: &'a mut SpecStepCache,
     callback: &'a dyn SpecCallback,
     limits: Limits,
-    /// The number of calls of `tick`. The search is stopped soon after this reaches `step_limit`.
+    /// The units of work so far: the calls of `tick`, not transitions. The search is stopped soon after this
+    /// reaches `step_limit`.
     pub step_count: u64,
     pub step_limit: u64,
     /// Checks `limits`, and returns true once per `POLL_INTERVAL`, when the callback is to be polled.
     poller: Poller,
     /// The (state, class) pairs that were requested but are not cached yet.
     missing: Vec<(u32, u32)>,
-    /// The number of steps to query per callback.
+    /// The number of transitions to query per callback.
     batch_size: usize,
 }
 
@@ -83,7 +76,7 @@ impl<'a> StepOracle<'a> {
         }
     }
 
-    /// Counts one search step.
+    /// Counts one unit of work.
     #[inline]
     pub fn tick(&mut self) -> Result<(), SearchStop> {
         self.step_count += 1;
@@ -102,7 +95,7 @@ impl<'a> StepOracle<'a> {
         }
     }
 
-    /// Queues a step for the next `flush`, unless it is cached.
+    /// Queues a transition for the next `flush`, unless it is cached.
     #[inline]
     pub fn request(&mut self, state: u32, class: u32) {
         if !self.cache.entry(state, class).is_cached() {
@@ -110,14 +103,12 @@ impl<'a> StepOracle<'a> {
         }
     }
 
-    /// Queries all queued steps and caches the replies.
     #[inline]
     pub fn flush(&mut self) -> Result<(), SearchStop> {
         if self.missing.is_empty() { Ok(()) } else { self.query_missing() }
     }
 
-    /// Calls Python for the queued steps, in batches that are short enough for the limits to be checked
-    /// often.
+    /// The batches are short enough for the limits to be checked often.
     #[cold]
     fn query_missing(&mut self) -> Result<(), SearchStop> {
         let mut missing = std::mem::take(&mut self.missing);
@@ -143,7 +134,7 @@ impl<'a> StepOracle<'a> {
         Ok(())
     }
 
-    /// Returns a step's cache entry. The step must have been requested and flushed.
+    /// The transition must have been requested and flushed.
     #[inline]
     pub fn entry(&self, state: u32, class: u32) -> StepEntry {
         self.cache.entry(state, class)

@@ -10,15 +10,10 @@
 //! alone has one, and so has y. The objects must therefore be searched together, and the problem is
 //! NP-complete (Gibbons and Korach 1997).
 //!
-//! The completed operations of a process are its *chain*, and its *position* is how many of them are done. A
-//! *move* appends the next operation of a chain to the order, or a *pending* one, which never completed. An
-//! *optional* operation of a chain may be skipped. The search never visits the same positions, object states
-//! and used pending operations twice. Callers make operations optional to find out which ones a violation
-//! needs. An operation of a chain that is not optional is *required*.
-//!
-//! The *oracle* runs the specification, in batches: `request` queues a step, `flush` computes them, and
-//! `entry` then has the possible next states. It identifies an operation by its `class`, a number for its
-//! function, argument and result. An operation is *enabled* in a state if that result is possible there.
+//! The completed operations of a process are its *chain*, and its position is how many of them are done. A
+//! *move* appends the next operation of a chain to the order, or a pending one. An optional operation of a
+//! chain may be skipped. The search never visits the same positions, object states and used pending
+//! operations twice.
 
 use std::collections::HashSet;
 
@@ -34,7 +29,7 @@ const PENDING_PRIORITY: i64 = i64::MAX;
 #[derive(Default)]
 pub struct SequentialResult {
     pub is_consistent: bool,
-    /// The rows (indices in the history) of the longest valid order found.
+    /// The history rows of the longest valid order found.
     pub order: Vec<u32>,
     /// The rows of each process's next operation after that order. None of them can follow it.
     pub stuck_rows: Vec<u32>,
@@ -49,7 +44,6 @@ enum Place {
     Pending(u32),
 }
 
-/// A transition of the search.
 #[derive(Clone, Copy)]
 struct Move {
     place: Place,
@@ -243,13 +237,12 @@ impl<'a> SequentialSearch<'a> {
         let mut moves: Vec<Move> = Vec::new();
         // Suppose that a required `write(1)` is next in its chain, and a pending `write(1)` is available. If
         // a valid order takes the pending one here and the required one later, then swapping the two gives a
-        // valid order too. So a pending operation is not tried with the *effect* of such a required one. The
+        // valid order too. So a pending operation is not tried with the effect of such a required one. The
         // candidates from chains come first, so this list is complete by then.
         let mut required_effects: Vec<(u32, u32, u32)> = Vec::new();
         for &MoveCandidate { place, item, .. } in &candidates {
             let entry = oracle.entry(self.states[item.object as usize], item.operation.class);
             for &state in oracle.cache.states(&entry) {
-                // `request` is a number for the function and the argument.
                 let effect = (item.object, item.operation.request, state);
                 match place {
                     Place::Chain { process, index } => {
@@ -321,7 +314,6 @@ impl<'a> SequentialSearch<'a> {
     }
 }
 
-/// An operation and the object it applies to.
 #[derive(Clone, Copy)]
 pub struct ObjectOperation {
     pub operation: SearchOperation,

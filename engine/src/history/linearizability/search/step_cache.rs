@@ -1,29 +1,25 @@
-//! A cache of the sequential specification's steps, so that Python runs once per distinct (state, class).
-//!
-//! A *class* is the function, argument and result of an operation: everything that the specification depends
-//! on. States and classes are numbers here. For a register, the entries could stand for:
+//! A cache of the sequential specification's transitions, so that Python runs once per distinct (state,
+//! class). For a register, the entries could stand for:
 //!
 //! ```text
 //! state     class          successor states
 //! value 1   write(2)       value 2
 //! value 1   read() -> 1    value 1
-//! value 1   read() -> 2    none: the step is disabled
+//! value 1   read() -> 2    none: the class is disabled
 //! ```
 //!
 //! A nondeterministic specification may have several successors.
 
 use crate::util::hashing::hash;
 
-/// The entry of a step that the specification rejects.
 pub const DISABLED: u32 = u32::MAX;
-/// The entry of a step that is not cached.
 const UNKNOWN: u32 = u32::MAX - 1;
 /// Flags an entry with several successor states. The other bits index `successor_lists`.
 const MULTIPLE: u32 = 1 << 31;
-/// The key of an unused slot of the table.
+/// The key of an unused hash table slot.
 const EMPTY: u64 = u64::MAX;
 
-/// The successors of one step, in 32 bits:
+/// The successors of one (state, class), in 32 bits:
 ///
 /// ```text
 /// below MULTIPLE    the only successor state
@@ -91,7 +87,6 @@ impl SpecStepCache {
         StepEntry(self.entries[self.find_slot(key_of(state, class))])
     }
 
-    /// Returns the successor states of an entry.
     #[inline]
     pub fn states<'a>(&'a self, entry: &'a StepEntry) -> &'a [u32] {
         match entry.0 {
@@ -101,7 +96,6 @@ impl SpecStepCache {
         }
     }
 
-    /// Records the successor states of a step.
     pub fn insert(&mut self, state: u32, class: u32, states: &[u32]) {
         let entry = match states {
             [] => DISABLED,

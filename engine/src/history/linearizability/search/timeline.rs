@@ -1,8 +1,6 @@
-//! One object's history as a sequence of invocation and completion events. It is the input of the search for
-//! a linearization that works for any data type.
+//! One object's history as a sequence of invocation and completion events.
 //!
-//! An operation is *open* between its two events. The search keeps sets of open operations as bit sets. So
-//! each operation gets a *slot*, its index in those sets, which is reused after its completion:
+//! An operation's slot is reused after its completion:
 //!
 //! ```text
 //! operation  invoked  returned  slot
@@ -15,13 +13,12 @@
 
 use crate::history::reading::NEVER;
 
-/// The effect of an operation on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StateEffect {
     /// The new state may depend on the old one.
     Update,
     ReadOnly,
-    /// A blind write: always enabled, and always leads to the same state.
+    /// A blind write.
     Blind,
 }
 
@@ -36,25 +33,20 @@ impl StateEffect {
     }
 }
 
-/// An operation as the search sees it.
 #[derive(Clone, Copy, Debug)]
 pub struct SearchOperation {
-    /// Row in the history.
+    /// The history row.
     pub row: u32,
-    /// The id of its (function, argument, result). Operations with the same class behave alike.
     pub class: u32,
-    /// The id of its (function, argument). Operations with the same request differ only in their result.
     pub request: u32,
     pub effect: StateEffect,
-    /// Whether a linearization may leave it out, as it may an operation that never completed.
     pub is_optional: bool,
     /// Whether its result is unknown, so that any result is accepted.
     pub is_indeterminate: bool,
     pub process: u32,
-    /// Positions among the history's events. `returned` is `NEVER` if it did not complete.
+    /// Event positions. `returned` is `NEVER` if it did not complete.
     pub invoked: i64,
     pub returned: i64,
-    /// An index that is unique among the operations open at the same time.
     pub slot: u32,
 }
 
@@ -96,7 +88,6 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Sorts the events and assigns each operation a slot, reusing those of completed operations.
     pub fn new(mut operations: Vec<SearchOperation>) -> Timeline {
         let mut events = Vec::with_capacity(2 * operations.len());
         for (index, operation) in operations.iter().enumerate() {

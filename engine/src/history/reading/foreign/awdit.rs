@@ -1,5 +1,5 @@
-//! Parses the test format of AWDIT, a checker of isolation levels. Each line has one *step* of a transaction,
-//! as `r key value` or `w key value`.
+//! Parses the test format of AWDIT, a checker of isolation levels. Each line has one micro-operation, as `r
+//! key value` or `w key value`.
 //!
 //! ```text
 //! w 1 5           session 0, first transaction:   w(1, 5); w(2, 6)
@@ -16,10 +16,6 @@ use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer};
 use crate::history::reading::{OK, READ, WRITE};
 
-/// Parses a file in AWDIT's test format. `poller` lets the user interrupt a long parse.
-///
-/// The steps of all transactions are in one list, and `history.offsets` has the boundaries between the
-/// transactions: first 0, and then one for each call of `end_steps`.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut history = History::default();
     let mut session = 0;

@@ -14,9 +14,6 @@
 //! The ID of a write is unique, unlike the hash of its value, so it serves as the written value. If a client
 //! gave all writes the same ID, the hash is used instead. Reads of the initial state or of a missing key have
 //! reserved IDs, and return nil.
-//!
-//! The resulting `History` has a row for each transaction, whose reads and writes are its *steps*. Keys and
-//! values are stored as integer codes from its `pool`. Its *notes* are named counts, which Python reports.
 
 use super::history::{FormatError, History, InterruptPoller};
 use crate::history::reading::{FAIL, INFO, NIL, OK, READ, WRITE};
@@ -31,8 +28,7 @@ const UNNUMBERED: i64 = 0xabdd_efee;
 /// not part of the workload.
 const FENCES: [i64; 2] = [0x2333_2333, 0x6666_6666];
 
-/// A read whose writer is looked up after all files have been parsed. `transaction` is the ID of that writer;
-/// `key` and `value` are codes.
+/// A read whose writer is looked up after all files have been parsed. `transaction` is the ID of that writer.
 struct UnresolvedRead {
     transaction: i64,
     key: i64,
@@ -52,7 +48,7 @@ struct Log {
 /// Parses the logs of all sessions.
 pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut log = Log::default();
-    log.history.offsets.push(0); // where the steps of the first transaction begin
+    log.history.offsets.push(0);
     for (number, file) in files.iter().enumerate() {
         parse_session(&mut log, file, number, poller)
             .map_err(|error| FormatError { file: number, ..error })?;

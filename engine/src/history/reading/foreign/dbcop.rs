@@ -22,7 +22,6 @@ const EVENT: u64 = 18;
 const TRANSACTION: u64 = 9;
 const SESSION: u64 = 8;
 
-/// A cursor over the file.
 struct Bytes<'a> {
     all: &'a [u8],
     at: usize,
@@ -84,7 +83,6 @@ impl<'a> Bytes<'a> {
     }
 }
 
-/// Parses a dbcop history. `poller` lets the user interrupt a long parse.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut bytes = Bytes { all: file, at: 0 };
     let mut history = History::default();
@@ -95,7 +93,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         bytes.text()?;
     }
     let mut failed_writes = Vec::new();
-    history.offsets.push(0); // the index of the first transaction's first step
+    history.offsets.push(0);
     let mut number = 0;
     for session in 0..bytes.length(SESSION, "sessions")? {
         for _ in 0..bytes.length(TRANSACTION, "transactions")? {
@@ -114,8 +112,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
 /// Parses a transaction, whose `number` serves as its line in reports. `failed_writes` is scratch space for
 /// (key, value) pairs.
 ///
-/// `add_step` appends a read or write to `history`, and `end_steps` assigns the steps since its last call to
-/// the newest transaction. One transaction of the file becomes one or two of the history:
+/// One transaction of the file becomes one or two of the history:
 ///
 /// ```text
 /// success   failed writes   successful events   becomes
@@ -132,7 +129,7 @@ fn parse_transaction(
     failed_writes: &mut Vec<(i64, i64)>,
 ) -> Result<(), FormatError> {
     failed_writes.clear();
-    let first = history.kind.len(); // the number of steps before this transaction
+    let first = history.kind.len(); // the number of micro-operations before this transaction
     for _ in 0..bytes.length(EVENT, "events")? {
         let write = bytes.bool()?;
         let (variable, value) = (bytes.u64()?, bytes.u64()?);

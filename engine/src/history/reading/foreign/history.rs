@@ -1,7 +1,8 @@
 //! What the parsers of research checkers' formats share: their result, their error, and interrupt polling.
 //!
-//! A parser of transactions calls `add_transaction` for each row, `add_step` for each read or write, and
-//! `end_steps` after the last step of a row. The transactions `w(1, 5); r(2) = 0` and `r(1) = 5` become:
+//! A parser of transactions calls `add_transaction` for each history row, `add_step` for each
+//! micro-operation, and `end_steps` after the last one of a row. After the last row, it calls
+//! `finish_transactions`. The transactions `w(1, 5); r(2) = 0` and `r(1) = 5` become:
 //!
 //! ```text
 //! offsets  0 2 3
@@ -9,17 +10,11 @@
 //! key      1     2    1
 //! value    5     0    5
 //! ```
-//!
-//! A *row* is one operation or transaction. After the last row, the parser calls `finish_transactions`.
-//!
-//! Keys, values, arguments and results are integer codes. A small integer is its own code, NIL is that of "no
-//! value", and the `Pool` stores all other values.
 
 use std::cell::Cell;
 
 use crate::history::reading::{Atom, INFO, NEVER, NIL, Pool};
 
-/// A parse error and its location.
 #[derive(Debug)]
 pub struct FormatError {
     pub message: String,
@@ -41,7 +36,6 @@ impl<'a> InterruptPoller<'a> {
     /// The number of lines or records between polls; about 10 ms of parsing.
     const POLL_INTERVAL: u32 = 1 << 16;
 
-    /// Creates a poller that cancels parsing when `should_continue` returns false.
     pub fn new(should_continue: &'a dyn Fn() -> bool) -> Self {
         InterruptPoller { ticks: Cell::new(0), should_continue }
     }
@@ -67,7 +61,7 @@ pub struct History {
     pub outcome: Vec<u8>,
     pub argument: Vec<i64>,
     pub result: Vec<i64>,
-    /// Positions in the sequence of all invocations and completions.
+    /// Event positions.
     pub invoked: Vec<i64>,
     /// NEVER if the outcome is INFO.
     pub returned: Vec<i64>,
@@ -75,13 +69,12 @@ pub struct History {
     pub began: Vec<i64>,
     pub ended: Vec<i64>,
     pub line: Vec<i64>,
-    /// Row i owns the steps `offsets[i]..offsets[i + 1]` of the next three columns.
+    /// Row i owns the micro-operations `offsets[i]..offsets[i + 1]` of the next three columns.
     pub offsets: Vec<i64>,
     pub kind: Vec<u8>,
     pub key: Vec<i64>,
     pub value: Vec<i64>,
     pub pool: Pool,
-    /// The names of the functions.
     pub names: Vec<&'static str>,
     /// The data type declared in the file, or empty if there is none.
     pub datatype: String,
@@ -99,22 +92,20 @@ impl History {
         }) as u16
     }
 
-    /// Appends a transaction row. The caller adds its steps.
     pub fn add_transaction(&mut self, process: i64, outcome: u8, line: u64) {
         self.process.push(process);
         self.outcome.push(outcome);
         self.line.push(line as i64);
     }
 
-    /// Appends a read or a write to the steps of the current transaction.
     pub fn add_step(&mut self, kind: u8, key: i64, value: i64) {
         self.kind.push(kind);
         self.key.push(key);
         self.value.push(value);
     }
 
-    /// Ends the steps of the current transaction. The parser must have pushed a 0 to `offsets` before the
-    /// first transaction.
+    /// Ends the micro-operations of the newest transaction. The parser must have pushed a 0 to `offsets`
+    /// before the first transaction.
     pub fn end_steps(&mut self) {
         self.offsets.push(self.kind.len() as i64);
     }
@@ -128,7 +119,6 @@ impl History {
         }
     }
 
-    /// Returns the code of an unsigned integer.
     pub fn unsigned(&mut self, value: u64) -> i64 {
         match i64::try_from(value) {
             Ok(small) => self.pool.integer(small),

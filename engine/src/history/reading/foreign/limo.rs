@@ -10,10 +10,6 @@
 //!
 //! A call without a return stays pending, even if its thread makes further calls. A line `crash` ends all
 //! threads, so their pending calls never return.
-//!
-//! The result has one *row* for each call, stored as columns. Each value is an integer code from
-//! `history.pool`, and `NIL` is the code for no value. A pending call has the outcome `INFO` (indeterminate),
-//! and returns at `NEVER`.
 
 use std::collections::HashMap;
 
@@ -55,7 +51,6 @@ const CALLS: [(&str, &str, bool); 17] = [
 /// Alternative method names that some logs use for queues and stacks.
 const QUEUE_CALLS: [(&str, &str, bool); 2] = [("add", "enqueue", true), ("remove", "dequeue", false)];
 const STACK_CALLS: [(&str, &str, bool); 2] = [("add", "push", true), ("remove", "pop", false)];
-/// Method names for sets.
 const SET_CALLS: [(&str, &str, bool); 3] =
     [("add", "add", true), ("insert", "add", true), ("remove", "remove", true)];
 
@@ -67,7 +62,6 @@ struct Pending {
     logged_result: Option<i64>,
 }
 
-/// Parses a call/return log.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut history = History::default();
     let mut pending: HashMap<i64, Pending> = HashMap::new();
@@ -75,7 +69,6 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
     let mut abandoned_calls = 0;
     let mut lines = Lines::new(file);
     while let Some(line) = lines.next() {
-        // Stop if the user has interrupted the reading.
         poller.tick()?;
         if line.is_empty() {
             continue;
@@ -121,14 +114,12 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
         }
         position += 1;
     }
-    // A note is a count for the report.
     history.note("calls given up", abandoned_calls);
-    // The offsets delimit each row's transaction steps, of which there are none.
+    // No row has micro-operations.
     history.offsets = vec![0; history.process.len() + 1];
     Ok(history)
 }
 
-/// Returns the canonical name of a data type.
 fn find_data_type(name: &[u8]) -> Option<String> {
     let name = std::str::from_utf8(name.trim_ascii()).ok()?;
     let name = name.strip_prefix("atomic-").unwrap_or(name);

@@ -1,8 +1,13 @@
 //! Parsers for the formats of research checkers, whose files can be large.
 //!
-//! Each format has a module with a function `read`, from the bytes of a file to a `History`. `text` has what
-//! the text formats share. Python's `histories/formats/academic/` detects the formats, documents their
-//! conventions, and writes them.
+//! Each format has a module with a function `read`, from the bytes of a file to a `History`. Python's
+//! `histories/formats/academic/` detects the formats, documents their conventions, and writes them.
+//!
+//! * `history`: the result and the error of all parsers.
+//! * `text`: what the text formats share.
+//! * `awdit`, `plume`: transactions, as text.
+//! * `cobra`, `dbcop`: transactions, in binary.
+//! * `limo`, `polylin`: calls on one object, as text.
 
 mod awdit;
 mod cobra;

@@ -3,7 +3,7 @@
 //! ```text
 //! w(1,5,0,10)         session 0:  w(1, 5); r(2) = 0
 //! r(1,5,1,11)         session 1:  r(1) = 5
-//! r(2,0,0,10)         a further step of the first transaction, number 10
+//! r(2,0,0,10)         a further event of the first transaction, number 10
 //! w(1,6,0,-1)         session 0:  w(1, 6), aborted
 //! ```
 //!
@@ -11,8 +11,8 @@
 //! session. Aborted events all have the transaction -1, so adjacent ones of a session are taken as one
 //! transaction.
 //!
-//! The result has one *row* for each transaction, and a *step* for each event. Steps are first stored in file
-//! order, and are grouped by row at the end. Keys and values are stored as integer codes of `history.pool`.
+//! Each event is a micro-operation. They are first stored in file order, and are grouped by transaction at
+//! the end.
 
 use std::collections::HashMap;
 
@@ -24,12 +24,11 @@ use crate::util::csr::RowOffsets;
 /// The transaction ID shared by all aborted events.
 const ABORTED: i64 = -1;
 
-/// Parses a file in Plume's format.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut history = History::default();
     let mut row_by_id: HashMap<i64, u32> = HashMap::new();
-    let mut owner: Vec<u32> = Vec::new(); // the row of each step
-    let mut last: Option<(i64, i64, u32)> = None; // the session, transaction and row of the last step
+    let mut owner: Vec<u32> = Vec::new(); // the history row of each event
+    let mut last: Option<(i64, i64, u32)> = None; // the session, transaction and row of the last event
     let mut lines = Lines::new(file);
     while let Some(line) = lines.next() {
         poller.tick()?;
@@ -94,10 +93,8 @@ fn parse_event(line: &[u8]) -> Option<(bool, [&[u8]; 4])> {
     parts.next().is_none().then_some((write, four.map(<[u8]>::trim_ascii)))
 }
 
-/// Groups the steps by transaction, preserving file order (counting sort). `owner` has the row of each step.
-///
-/// For the owners `[0, 1, 0]`, the steps get the order `[0, 2, 1]`. The offsets, at which the steps of each
-/// row begin and end, are `[0, 2, 3]`.
+/// Groups the micro-operations by transaction, preserving file order (counting sort). `owner` has the history
+/// row of each. For the owners `[0, 1, 0]`, they get the order `[0, 2, 1]` and the offsets `[0, 2, 3]`.
 fn group_by_transaction(history: &mut History, owner: &[u32]) {
     let offsets = RowOffsets::count(history.process.len(), owner.iter().copied());
     history.offsets = offsets.as_slice().iter().map(|&offset| i64::from(offset)).collect();

@@ -10,10 +10,6 @@
 //! The operations of a set have a boolean result after the value. The format has no processes, so each
 //! operation gets its own. As in PolyLin, an operation that ends at the instant another starts precedes it,
 //! except for sets, where the two overlap.
-//!
-//! The resulting `History` has a column for each field, and a *row* for each operation. Values are integer
-//! codes from `history.pool`, in which a small integer is its own code. `began` and `ended` are the file's
-//! times. `invoked` and `returned` are *positions*: ranks in the order of all invocations and completions.
 
 use super::history::{FormatError, History, InterruptPoller};
 use super::text::{Lines, excerpt, integer, number};
@@ -45,7 +41,6 @@ const OBJECTS: [(&str, &str, Methods); 5] = [
     ),
 ];
 
-/// Parses a file in PolyLin's format.
 pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut history = History::default();
     let mut methods: Methods = &[];
@@ -75,7 +70,7 @@ pub fn read(file: &[u8], poller: &InterruptPoller) -> Result<History, FormatErro
     }
     let order = assign_positions(&mut history);
     sort(&mut history, &order);
-    // The offsets delimit the steps of each transaction. No row has any.
+    // No row has micro-operations.
     history.offsets = vec![0; history.process.len() + 1];
     Ok(history)
 }

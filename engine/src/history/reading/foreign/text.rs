@@ -6,7 +6,6 @@ use crate::history::reading::{Atom, Pool};
 /// The maximum length of an integer: ample for histories, and below Python's conversion limit.
 const MAX_DIGITS: usize = 1000;
 
-/// An iterator over lines that tracks line numbers and byte offsets.
 pub struct Lines<'a> {
     rest: &'a [u8],
     /// The number of the line most recently returned, from 1.
@@ -72,9 +71,8 @@ pub fn number(token: &[u8]) -> Option<i64> {
     Some(if negative { -value } else { value })
 }
 
-/// Returns the code in `pool` of an integer of up to `MAX_DIGITS` digits, or `None` if the token is not one.
+/// Returns the value code of an integer of up to `MAX_DIGITS` digits, or `None` if the token is not one.
 ///
-/// A history stores each value as a 64-bit *code*, and the pool has the values that are not their own codes.
 /// An integer beyond 64 bits is kept as text, without leading zeros, so that equal integers get equal codes.
 pub fn integer(pool: &mut Pool, token: &[u8]) -> Option<i64> {
     if let Some(value) = number(token) {
@@ -95,7 +93,6 @@ pub fn integer(pool: &mut Pool, token: &[u8]) -> Option<i64> {
     }
 }
 
-/// Truncates a line for an error message.
 pub fn excerpt(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(&line[..line.len().min(60)]).into_owned();
     if line.len() > 60 { format!("{text}...") } else { text }

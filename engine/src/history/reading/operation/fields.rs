@@ -1,10 +1,7 @@
 //! Collects the fields of one map, such as `{"type": "invoke", "f": "write", "value": 5}`, without
 //! interpreting them.
 //!
-//! * A *code* is the integer that stands for a value in the `Pool`. `NIL` is that of nil or null.
-//! * A *word* is a name without escapes, such as `"read"` or `:read`. A *form* is the text of any one value.
-//! * `S` is the syntax, JSON or EDN. The last argument of `S::value` is the depth of nesting.
-//! * In a `strict` format, which is dscheck's own, unknown fields are errors. Otherwise they are skipped.
+//! A *word* is a name without escapes, such as `"read"` or `:read`.
 
 use std::borrow::Cow;
 
@@ -29,7 +26,6 @@ pub enum FieldValue {
     Invalid(usize),
 }
 
-/// The fields of one map.
 #[derive(Default)]
 pub struct Fields<'a> {
     /// The field `type`.
@@ -65,7 +61,7 @@ pub struct Fields<'a> {
     pub misspelt: Option<(String, &'static str)>,
     /// Whether the process is Jepsen's nemesis, whose events are faults and not operations.
     pub nemesis: bool,
-    /// Whether the operation is marked as a final read: one that was made after all faults had healed.
+    /// Whether the operation is marked as a final read.
     pub is_final: Option<bool>,
 }
 
@@ -207,7 +203,6 @@ fn parse_field<'a, S: Syntax>(
     Ok(())
 }
 
-/// Parses the value of the field `final`.
 fn parse_final<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<bool, ReadError> {
     let begin = text.at;
     match source_text::<S>(text, pool)? {
@@ -303,8 +298,7 @@ fn parse_or_skip<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<FieldVal
     parsed.or_else(|error| {
         text.at = begin;
         match S::skip(text, pool) {
-            // The text may be one chunk of a file. An error at its end is *incomplete*, and makes the caller
-            // try again with more input, unless the chunk is the last.
+            // An incomplete error makes the caller try again with more input, so it is not hidden.
             Ok(()) if !error.is_incomplete => Ok(FieldValue::Invalid(begin)),
             Err(skip_error) if skip_error.is_incomplete && !text.is_last => Err(skip_error),
             _ => Err(error),

@@ -9,8 +9,6 @@
 //!
 //! The fields may come in any order, and the meaning of one depends on others. So `fields` first collects
 //! them all, and `record_fields` then interprets them, with `payloads` for the argument and the result.
-//!
-//! `S` is the syntax, JSON or EDN. An *outcome* is `ok`, `fail` (it had no effect) or `info` (unknown).
 
 mod fields;
 mod payloads;
@@ -61,7 +59,6 @@ fn record_fields<S: Syntax>(
     record_final(recorder, fields, line)?;
     let mut raw_event = build_event::<S>(text, recorder, options, fields, line)?;
     let (mut kind, mut returned) = (kind, outcome(kind.as_bytes()));
-    // A meaning that the user has declared for the type or the error replaces the recorded outcome.
     if let Some(meaning) = options.vocabulary.meaning(kind, fields.error) {
         let outcome = apply_meaning(recorder, options, &mut raw_event, meaning, returned);
         (kind, returned) = (["ok", "fail", "info"][usize::from(outcome)], Some(outcome));
@@ -132,7 +129,6 @@ fn build_event<S: Syntax>(
     Ok(RawEvent { line, process, function, key, argument, result, error, time, index, stamps })
 }
 
-/// Records the line of an invocation that is marked as a final read.
 fn record_final(recorder: &mut Recorder, fields: &Fields, line: u64) -> Result<(), ReadError> {
     if fields.is_final != Some(true) {
         return Ok(());
@@ -144,7 +140,6 @@ fn record_final(recorder: &mut Recorder, fields: &Fields, line: u64) -> Result<(
     Ok(())
 }
 
-/// Records a fault or a note.
 fn record_note<S: Syntax>(
     text: &mut Text,
     recorder: &mut Recorder,

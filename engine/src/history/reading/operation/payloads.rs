@@ -1,8 +1,8 @@
 //! Turns the fields `value`, `argument`, `result` and `txn` of a map into its argument and its result.
 //!
-//! `[["r", "x", 1]]` is a list of *micro-operations* (the steps of a transaction) if the function is `txn`,
-//! but may otherwise be a plain value. So `fields` has kept only the offset of such a list, and it is parsed
-//! here. Micro-operations go into `Recorder::micro_ops`, and any other value becomes a code of the `Pool`.
+//! `[["r", "x", 1]]` is a list of micro-operations if the function is `txn`, but may otherwise be a plain
+//! value. So `fields` has kept only the offset of such a list, and it is parsed here. Micro-operations go
+//! into `Recorder::micro_ops`, and any other value becomes a value code.
 
 use super::fields::{FieldValue, Fields};
 use crate::history::reading::conventions::has_field;
@@ -96,7 +96,7 @@ fn split_value(fields: &Fields, line: u64) -> Result<(FieldValue, FieldValue), R
         }
         (FieldValue::Nothing, argument, result) => Ok((argument, result)),
         (value, FieldValue::Nothing, FieldValue::Nothing) if fields.is_whole() => {
-            // A list of lists is taken as the steps of a transaction, which hold both arguments and results.
+            // A list of lists is taken as micro-operations, which hold both arguments and results.
             if let FieldValue::Deferred(_) = value {
                 return Ok((value, FieldValue::Nothing));
             }
@@ -111,7 +111,6 @@ fn split_value(fields: &Fields, line: u64) -> Result<(FieldValue, FieldValue), R
     }
 }
 
-/// Converts an argument or a result.
 fn parse_payload<S: Syntax>(
     text: &mut Text,
     recorder: &mut Recorder,
@@ -151,7 +150,7 @@ fn parse_payload<S: Syntax>(
 /// Parses a list such as `[["r", "x", 1], ["w", "y", 2]]` into `recorder.micro_ops`.
 ///
 /// Returns false if the list is a plain value instead. That is an error if `require_txn`, except for the
-/// `send` and `poll` steps of a Kafka-style log, whose transactions are plain values.
+/// `send` and `poll` of a Kafka-style log, whose transactions are plain values.
 pub fn parse_micro_ops<S: Syntax>(
     text: &mut Text,
     recorder: &mut Recorder,

@@ -22,7 +22,6 @@ pub enum PartitionKey {
     Time,
 }
 
-/// A file of records.
 #[derive(Default)]
 pub struct Bucket {
     pub path: PathBuf,
@@ -103,7 +102,7 @@ impl Partitioner {
         while let Some(mut record) = cursor.bytes().map(Record::new) {
             let key = record.paired_key().filter(|_| self.paired);
             self.has_pairs |= key.is_some();
-            // The record's own key is the first of its encoded values. `skip` returns that encoding.
+            // The record's own key is the first of its encoded values.
             let key = key.unwrap_or_else(|| record.values.skip());
             let key_hash = key.iter().fold(0, |hash, &byte| mix(hash, byte.into())) as i64;
             let measures = [key_hash, record.begin]; // indexed by `PartitionKey`

@@ -1,22 +1,16 @@
 //! Moves completed operations out of a `Recorder`, so that a file of any size is read in bounded memory.
 //!
-//! The recorder pairs the invocations and completions of a file into *rows* of columns, one per operation.
-//! Values are stored as integer codes, whose meanings are in a table, the *pool*. *Notes* are the faults and
-//! other events that are not operations.
+//! After each chunk of the file, `Drain::take` encodes the completed operations as records, and returns those
+//! to be written to disk. Only the pending operations stay, so the recorder goes on pairing and validating
+//! events. The pool is rebuilt from time to time, without the values that have gone.
 //!
-//! After each chunk of the file, `Drain::take` encodes the completed rows as *records*, which need no pool,
-//! and returns those to be written to disk. Only the pending operations stay, so the recorder goes on pairing
-//! and validating events.
-//!
-//! The records are later split by key into *partitions*, which are checked separately. A partition may lack
-//! the previous operation of a process, if that had another key. So what depends on it is decided here:
+//! The records are later split by key, so a partition may lack the previous operation of a process. What
+//! depends on that operation is therefore decided here:
 //!
 //! ```text
 //! ann: put(x) from 1 to 5,  get(y) from 4 to 9      an error: the two overlap
-//! ann: put(x) from 1 to 5,  get(y) from 5 to 9      the get is marked as *back to back*
+//! ann: put(x) from 1 to 5,  get(y) from 5 to 9      the get is marked as back to back
 //! ```
-//!
-//! Operations that touch in time count as concurrent, but the mark shows that this one followed another.
 
 use super::encoding::{Cursor, encoded, write_bytes, write_value};
 use super::record::Record;
@@ -32,7 +26,6 @@ const IN_MEMORY_FIX: &str = "leave out {disk=}";
 /// Drains a recorder and keeps a summary of the drained operations.
 #[derive(Default)]
 pub struct Drain {
-    /// A sample of the drained operations.
     pub sample: Sample,
     /// The number of drained operations.
     pub operations: u64,
@@ -42,7 +35,7 @@ pub struct Drain {
     /// The lines of the operations that turned out to be back to back only after their records were encoded.
     /// `check_back_to_back` has an example.
     pub early_lines: Vec<i64>,
-    /// The encoded faults and other system events.
+    /// The encoded notes.
     notes: Vec<u8>,
     /// The row count after the last drain, and the size after the last pool compaction. To amortise their
     /// cost, the next drain waits until the row count has doubled, and the next compaction until the size
@@ -152,8 +145,7 @@ impl Drain {
     }
 }
 
-/// Whether the times order the events, rather than the lines. They must if each line has a whole operation,
-/// with both its call and its return.
+/// Whether the times order the events, rather than the lines. They must in a file of whole operations.
 fn is_by_time(recorder: &Recorder) -> bool {
     recorder.has_whole_operations == Some(true) || recorder.order == Order::Times
 }

@@ -1,10 +1,5 @@
 //! Encodes values as bytes that need no `Pool`, so that they can go to disk and into another pool.
 //!
-//! A pool gives each value of a history an integer *code*. Nil has the code `NIL`, and an integer of a
-//! magnitude below 2^60 is its own code. The codes from `COMPOUND_BASE` on number the *compounds*: lists,
-//! sets and maps. Those from the greater `ATOM_BASE` on number the *atoms*: all other scalars, such as texts.
-//! The codes of compounds and atoms have a meaning only in their own pool.
-//!
 //! An encoded value begins with a varint whose two low bits are a tag. An atom's bytes, or a compound's
 //! items, follow it. A map's items are its keys and values in turn. Here the kinds `TEXT` and `List` are 0:
 //!
@@ -45,7 +40,6 @@ pub fn write_interval(into: &mut Vec<u8>, (begin, end): (i64, i64)) {
     write_varint(into, end.wrapping_sub(begin) as u64);
 }
 
-/// Writes the value that `code` denotes in `pool`.
 pub fn write_value(into: &mut Vec<u8>, pool: &Pool, code: i64) {
     match code {
         NIL => write_varint(into, NOTHING),

@@ -1,23 +1,17 @@
-//! Encodes an operation as a *record* on disk, and turns records into a history again.
+//! Encodes an operation as a record on disk, and turns records into a history again.
 //!
 //! ```text
 //! length, function and flags, interval, line, key, argument, result, process [, interval of times]
 //! ```
 //!
 //! The first interval orders the operations. It holds times if the history is ordered by time. Otherwise it
-//! holds *positions*, the ranks among all invocations and completions, and any recorded times follow at the
-//! end.
+//! holds event positions, and any recorded times follow at the end.
 //!
-//! If the records of one key do not fit in memory, `cut` splits them before a *blind write*, which overwrites
-//! the state whatever it was:
+//! If the records of one key do not fit in memory, `cut` splits them before a blind write:
 //!
 //! ```text
 //! write(1) [0, 3]    read -> 1 [2, 5]    |    write(2) [7, 8]    read -> 2 [9, 12]
 //! ```
-//!
-//! A *row* is an operation in `Columns`, the history in memory. Its outcome is `OK`, `FAIL` (it had no
-//! effect) or `INFO` (indeterminate). An indeterminate operation ends at `NEVER`, which is after all times. A
-//! *partition* is a part of the history that is checked by itself.
 
 use super::encoding::{Cursor, NOTHING, PAIR, write_bytes, write_interval, write_value};
 use crate::history::reading::columns::{Columns, FAIL, INFO, NEVER, Note, OK};
@@ -31,8 +25,6 @@ pub struct Record<'a> {
     /// The index of the function's name in the history's list of names.
     pub function: u16,
     pub outcome: u8,
-    /// Whether it was invoked at the instant the previous operation of its process returned. The times alone
-    /// do not order those two, and the previous one may be in another partition.
     pub back_to_back: bool,
     /// With `end`, the first interval: times or positions.
     pub begin: i64,
@@ -75,10 +67,8 @@ impl<'a> Record<'a> {
         Self { bytes, function, outcome, back_to_back, begin, end, line, values }
     }
 
-    /// Returns the encoded key if the record has no key of its own and its argument is `[key value]`.
-    ///
-    /// Jepsen logs the operations on independent keys in that way. `NOTHING` encodes nil, and `PAIR` begins a
-    /// list of two items.
+    /// Returns the encoded key if the record has no key of its own and its argument is `[key value]`, as
+    /// Jepsen logs the operations on independent keys.
     pub fn paired_key(&self) -> Option<&'a [u8]> {
         let mut values = self.values;
         (values.number() == NOTHING && values.number() == PAIR).then(|| values.skip())
@@ -96,7 +86,6 @@ fn records(bytes: &[u8]) -> impl Iterator<Item = Record<'_>> {
     std::iter::from_fn(move || cursor.bytes().map(Record::new))
 }
 
-/// Returns the total weight of the encoded records.
 pub fn weight(bytes: &[u8]) -> usize {
     records(bytes).map(|record| record.weight()).sum()
 }
@@ -149,7 +138,7 @@ pub fn cut(bytes: &[u8], blind: &[u16], pure: &[u16]) -> [Vec<u8>; 2] {
 /// back-to-back flag.
 ///
 /// `metadata` is the same for all partitions. It has 1 if the history is ordered by time, then the number and
-/// the names of the functions, and then the *notes*: events of the system, such as injected faults.
+/// the names of the functions, and then the notes.
 pub fn restore(metadata: &[u8], records: &[u8]) -> (Columns, Vec<u8>) {
     let (mut recorder, mut metadata) = (Recorder::new(Order::Times), Cursor { unread: metadata });
     let (columns, by_time) = (&mut recorder.columns, metadata.number() == 1);

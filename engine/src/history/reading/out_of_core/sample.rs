@@ -5,16 +5,6 @@
 //! the types of the values. Of `write(5)`, `write(5)`, `write(6)`, `write(7)` and `write("a")`, all
 //! successful, it keeps the first, the third and the last. So a test of whether some or all operations are of
 //! a kind gives the same result as on the full history.
-//!
-//! A *row* is the index of an operation in the `Columns`, and its *record* is its encoding for the disk.
-//! Values are integer *codes* of a `Pool`, in these ascending ranges:
-//!
-//! ```text
-//! NIL                    no value
-//! below COMPOUND_BASE    a small integer, which is its own code
-//! from COMPOUND_BASE     a list, set or map
-//! from ATOM_BASE         an *atom*: any other scalar, such as a string or a Boolean
-//! ```
 
 use super::encoding::write_bytes;
 use crate::history::reading::columns::Columns;
@@ -34,7 +24,6 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Keeps a row's record if it is the first of its kind, or the first with a different argument.
     pub fn add(&mut self, columns: &Columns, row: usize, record: &[u8]) {
         let (pool, argument, result) = (&columns.pool, columns.argument[row], columns.result[row]);
         // The argument and the result may be Jepsen's `[key value]` pairs.
@@ -51,8 +40,7 @@ impl Sample {
             result_value,
         ];
         // A row's kind packs its function, its outcome, `echoes`, and the type tag of each part. `echoes` has
-        // one bit for whether the result repeats the argument's key, and one for its value. Jepsen's
-        // completions often repeat the argument, and such a result carries no information.
+        // one bit for whether the result repeats the argument's key, and one for its value.
         let echoes = u64::from(argument_key == result_key) << 1 | u64::from(argument_value == result_value);
         let first = u64::from(columns.function[row]) << 4 | u64::from(columns.outcome[row]) << 2 | echoes;
         let kind = parts.iter().fold(first, |kind, &code| kind << 5 | u64::from(shape(pool, code)));

@@ -21,7 +21,6 @@ impl Recorder {
         Ok(())
     }
 
-    /// Creates a unique process for an operation that has none.
     pub(super) fn new_anonymous_process(&mut self) -> i64 {
         let name = format!("unknown {}", self.columns.process.len() + 1);
         self.columns.pool.text(&name)

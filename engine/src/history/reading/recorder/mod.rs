@@ -7,19 +7,14 @@
 //! bob returns ok with 5        row 1: returned 2, outcome OK, result 5
 //! ```
 //!
-//! A row is indeterminate (INFO) until its completion arrives, so ann's write stays so. `invoked` and
-//! `returned` are *positions*: ranks among all invocations and completions.
+//! A row is indeterminate (INFO) until its completion arrives, so ann's write stays so. A process has at most
+//! one pending operation.
 //!
-//! The parsers call `record_event` for each event, or `record_operation` if a line has a whole operation with
-//! its times. `finish` (in `arrange`) then returns the columns. `checks` compares an event with the earlier
-//! ones, and `anonymous` pairs the events that name no process.
+//! The parsers call `record_event` for each event, or `record_operation` for a whole operation. `finish` (in
+//! `arrange`) then returns the columns.
 //!
-//! * A *process* is a client. It has at most one *pending* operation: one that is invoked, but not completed.
-//! * Values, keys and processes are integer *codes*, whose contents are in `columns.pool`. NIL is the code of
-//!   no value. NEVER stands for a time or position that does not exist, and NONE for no row.
-//! * A *micro-operation* is a step of a transaction, such as a read of one key. A parser puts the steps of an
-//!   event in `Recorder::micro_ops`, and gives the event the payload `Micros`. Recording the event copies
-//!   them to the columns `micro_kind`, `micro_key` and `micro_value`, which all rows share.
+//! * `checks`: compares an event with the earlier ones.
+//! * `anonymous`: pairs the events that name no process.
 
 mod anonymous;
 mod checks;
@@ -78,7 +73,6 @@ pub enum Order {
     Times,
 }
 
-/// Builds the columns of a history from events.
 pub struct Recorder {
     pub columns: Columns,
     pub order: Order,
@@ -86,7 +80,7 @@ pub struct Recorder {
     pub micro_ops: Vec<(u8, i64, i64)>,
     /// Whether micro-operations are called `read` and `write`, rather than `r` and `w`.
     pub long_names: bool,
-    /// The (start, count) of each row's steps in the `micro_` columns; empty if there are no transactions.
+    /// The (start, count) of each row's entries in the `micro_` columns; empty if there are no transactions.
     pub(super) spans: Vec<(u64, u32)>,
     /// Whether lines hold whole operations rather than events; `None` before the first.
     pub(super) has_whole_operations: Option<bool>,
@@ -94,7 +88,6 @@ pub struct Recorder {
     pub(super) indices: Vec<i64>,
     /// The index of each name in `columns.functions`.
     names: HashMap<Box<[u8]>, u16>,
-    /// For each process, its pending row, and the line, time and `index` of its last event.
     pub(super) processes: Processes,
     /// For each function, the pending rows whose invocation named no process.
     pub(super) anonymous: HashMap<u16, Vec<u32>>,
@@ -103,13 +96,11 @@ pub struct Recorder {
     has_times: Option<bool>,
     /// The greatest time of any event so far.
     last_time: i64,
-    /// Checks that the field `index` increases from event to event.
     pub(super) event_indices: Indices,
     pub(super) has_header: bool,
 }
 
 impl Recorder {
-    /// Creates an empty recorder.
     pub fn new(order: Order) -> Self {
         Self {
             columns: Columns::default(),
@@ -130,7 +121,6 @@ impl Recorder {
         }
     }
 
-    /// Records an invocation or a completion.
     pub fn record_event(&mut self, phase: Phase, event: &RawEvent) -> Result<(), ReadError> {
         self.check_line_style(false, event.line)?;
         self.check_index(event)?;
@@ -206,7 +196,6 @@ impl Recorder {
         Ok(())
     }
 
-    /// Returns the function of the pending operation of the process. It is `None` if there is none.
     pub fn pending_function(&mut self, process: Option<i64>) -> Option<u16> {
         let pending = process.map_or(NONE, |process| self.processes.state_mut(process).pending);
         self.columns.function.get(pending as usize).copied()
@@ -217,8 +206,7 @@ impl Recorder {
         self.columns.argument.get(pending as usize).copied()
     }
 
-    /// Records a *note* at the current position: an event that is no operation, such as an injected fault.
-    /// `phase` is its type as the file has it, such as `begin`, and `detail` is the code of its value.
+    /// Records a note at the current event position.
     pub fn note(&mut self, line: u64, phase: &str, name: String, detail: i64, time: Option<i64>) {
         let (phase, position) = (phase.to_owned(), self.next_position);
         self.columns.notes.push(Note { line, phase, name, detail, position, time: time.unwrap_or(NEVER) });
@@ -268,7 +256,6 @@ impl Recorder {
         Ok(row)
     }
 
-    /// Adds a row for an invocation, and makes it the pending row of its process.
     fn invoke(&mut self, process: i64, event: &RawEvent) -> Result<(), ReadError> {
         let row = self.columns.process.len();
         let state = self.processes.state_mut(process);
@@ -336,18 +323,19 @@ impl Recorder {
 
     /// Stores the result of a completion, or its error if the outcome is not OK.
     ///
-    /// A row whose invocation listed steps has `count > 0`. The cases, in the order of the `match`, are:
+    /// A row whose invocation listed micro-operations ("a list" below) has `count > 0`. The cases, in the
+    /// order of the `match`, are:
     ///
     /// ```text
     /// completion has   outcome   invocation has   effect
-    /// steps            OK        anything         the steps are stored, since they have the values read
-    /// steps            not OK    no steps         the same, since no other steps are known
-    /// a value          OK        no steps         the value is the result
-    /// no steps         OK        steps            those steps stay; an error if one is a read or a scan
+    /// a list           OK        anything         the list is stored, since it has the values read
+    /// a list           not OK    no list          the same, since no other list is known
+    /// a value          OK        no list          the value is the result
+    /// no list          OK        a list           that list stays; an error if it has a read or a scan
     /// anything else    not OK    anything         the error text is the result
     /// ```
     ///
-    /// If an OK completion has nothing and its invocation has no steps, the result stays NIL.
+    /// If an OK completion has nothing and its invocation has no list, the result stays NIL.
     fn store_result(&mut self, row: usize, outcome: u8, event: &RawEvent) -> Result<(), ReadError> {
         let (first, count) = self.spans.get(row).copied().unwrap_or((0, 0));
         match event.result {
@@ -373,8 +361,8 @@ impl Recorder {
         Ok(())
     }
 
-    /// Stores `micro_ops` as the steps of a row. If the row has equally many from its invocation, they are
-    /// overwritten. Otherwise the new ones are appended to the columns, and the old ones become unused.
+    /// Stores `micro_ops` for a row. If the row has equally many from its invocation, they are overwritten.
+    /// Otherwise the new ones are appended to the columns, and the old ones become unused.
     fn store_micro_ops(&mut self, row: usize) {
         self.spans.resize(self.columns.process.len(), (0, 0));
         let columns = &mut self.columns;
@@ -421,7 +409,6 @@ fn missing_process_error(line: u64) -> ReadError {
     ReadError::line(line, "the process is missing").fix("add a process field that identifies the client")
 }
 
-/// Parses an outcome name.
 pub fn outcome(name: &[u8]) -> Option<u8> {
     match name {
         b"ok" => Some(OK),

@@ -1,4 +1,4 @@
-//! Builds a dictionary-encoded column of a table: each distinct cell once, and for each row its *code*.
+//! Builds a dictionary-encoded column of a table: each distinct cell once, and for each row its code.
 //!
 //! ```text
 //! rows       get  put  get  get
@@ -135,8 +135,7 @@ impl ColumnBuilder {
         (self.codes, self.distinct)
     }
 
-    /// Gives the pending rows their codes. `load_slots` first brings their parts of the index into the CPU's
-    /// cache. The two buffers are put back afterwards, to reuse their memory.
+    /// Gives the pending rows their codes. The two buffers are put back afterwards, to reuse their memory.
     fn flush(&mut self) {
         let mut pending = std::mem::take(&mut self.pending);
         let mut hashes = std::mem::take(&mut self.pending_hashes);
@@ -149,8 +148,7 @@ impl ColumnBuilder {
         (self.pending, self.pending_hashes) = (pending, hashes);
     }
 
-    /// Appends the code of a cell to `codes`, and adds the cell to `distinct` if it is new. `index` numbers
-    /// its entries consecutively, so the number of a new entry is the cell's position in `distinct`.
+    /// Appends the code of a cell to `codes`, and adds the cell to `distinct` if it is new.
     #[inline]
     fn intern(&mut self, hash: u32, kind: Kind, text: &str) {
         let found = self.index.find(hash, |code| self.distinct.has_at(code, kind, text));

@@ -6,13 +6,7 @@
 //! total,                   may be a footer: set aside, for Python to decide
 //! ```
 //!
-//! At anything malformed or unusual, such as text after a closing quote, the splitter gives up, and Python
-//! reads the file instead.
-//!
-//! The file arrives in *chunks*. `consume` adds the complete rows of a chunk to the table, a `Split`, and
-//! returns the number of bytes that it has used. The caller passes the rest again, together with the next
-//! chunk. `is_last` says that the text ends with the file. A result of `None` means that the splitter gives
-//! up.
+//! The splitter gives up at anything malformed or unusual, such as text after a closing quote.
 
 use super::{Kind, Split, Splitter};
 use std::borrow::Cow;

@@ -6,17 +6,7 @@
 //!                                          get    (missing)
 //! ```
 //!
-//! A field that is a list or an object is checked for valid syntax, and stays text. At anything malformed the
-//! functions return `None`, and Python reads the file instead, and reports the error.
-//!
-//! A *cell* is one field of one row: its `Kind` (its JSON type) and its text. A `Split` is the resulting
-//! table, with the name of each column and the line of each row. `pad` fills a column with missing cells up
-//! to a row.
-//!
-//! `Text` is a cursor, at the byte `at`. The two flags of `Text::new` say whether the text ends the input,
-//! and whether a value may span lines. `Json::next_item` moves to the next item of a list or object. At the
-//! end it returns false, and consumes a closing bracket of either kind, so its callers check which one that
-//! was.
+//! A field that is a list or an object is checked for valid syntax, and stays text.
 
 use super::{Cells, Kind, Split, Splitter};
 use crate::history::reading::json::{Json, parse_string};
@@ -31,7 +21,6 @@ const LONGEST_TOKEN: usize = 16;
 /// likely to be data, such as maps by user id, and a column for each name would take too much memory.
 const MAX_NESTED_NAMES: usize = 256;
 
-/// A name and its cell.
 pub struct Field<'a> {
     pub name: Cow<'a, str>,
     pub kind: Kind,
@@ -90,10 +79,6 @@ impl ObjectSplitter {
 }
 
 impl Splitter for ObjectSplitter {
-    /// Adds the complete objects at the start of `whole`, a chunk of the file, and returns the number of
-    /// bytes consumed. The caller passes the rest again with the next chunk. `is_last` is true at the end of
-    /// the file.
-    ///
     /// For the chunk `{"a": 1} {"a": fal`, it adds one row, and returns the offset of the second object. If
     /// that object is really malformed, a later call finds the error far from the end or in the last chunk.
     fn consume(&mut self, whole: &str, is_last: bool, table: &mut Split) -> Option<usize> {
@@ -227,7 +212,7 @@ fn check_object<'a>(text: &mut Text<'a>, fields: &mut Vec<Field<'a>>, depth: u32
 fn scan_number<'a>(text: &mut Text<'a>) -> Option<(Kind, Cow<'a, str>)> {
     let begin = text.at;
     text.eat(b'-');
-    // `digits` consumes a run of digits. JSON requires at least one here, and forbids a leading zero.
+    // JSON requires at least one digit here, and forbids a leading zero.
     if matches!(text.digits(), [] | [b'0', _, ..]) {
         return None;
     }

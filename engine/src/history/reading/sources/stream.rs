@@ -1,8 +1,7 @@
 //! Feeds the chunks of a file to a splitter, which turns CSV or JSON text into the columns of a table.
 //!
 //! A chunk may end inside a row, or inside a UTF-8 character. The splitter takes the complete rows, and the
-//! `Stream` keeps the rest for the next chunk. A splitter *gives up* at malformed or unusual input; Python
-//! then reads the file instead.
+//! `Stream` keeps the rest for the next chunk.
 
 use super::ColumnBuilder;
 
@@ -11,7 +10,6 @@ use super::ColumnBuilder;
 pub struct Split {
     /// The name of each column, if the file is JSON. For CSV, Python knows the header.
     pub names: Vec<String>,
-    /// Each column stores its distinct cells once, and for each row a 32-bit *code*: the index of its cell.
     pub columns: Vec<ColumnBuilder>,
     /// The line of each row.
     pub lines: Vec<i64>,
