@@ -1,8 +1,8 @@
-//! Checks causal consistency (CC) and causal convergence (CCv), by the *bad patterns* of Bouajjani, Enea,
+//! Checks causal consistency (CC) and causal convergence (CCv), by the bad patterns of Bouajjani, Enea,
 //! Guerraoui and Hamza (POPL 2017, section 5).
 //!
-//! An *access* is one read or write. The *causal order* (CO) is the transitive closure of session order and
-//! reads-from. CC holds unless the history has one of three patterns:
+//! The causal order (CO) is the transitive closure of session order and reads-from. A read of a list reads
+//! from the appends of all its elements. CC holds unless the history has one of three patterns:
 //!
 //! ```text
 //! CyclicCO          ann: r(x) = 1, w(y, 1)    bob: r(y) = 1, w(x, 1)
@@ -23,16 +23,6 @@
 //!
 //! The causal past of each write is kept as a vector clock. For n accesses in k sessions, that takes O(n k
 //! log n) time and O(n k) memory.
-//!
-//! Accesses are numbered session by session, and `Accesses` has a column for each of their attributes:
-//!
-//! * `predecessor` is the previous access in session order, or `NONE`.
-//! * `source` is the write that a read returned, or `INITIAL` for the initial value. For a write it is
-//!   `NONE`. These two are the greatest numbers, so `source < INITIAL` means that there is such a write.
-//!
-//! A read of a list also reads from the appends of its elements. `list_reads` has these (append, read) pairs,
-//! but only for the first such read of each session, since session order implies the rest. `write_order` has
-//! the pairs of writes whose order is known, as from a list or a compare-and-set.
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use crate::util::budget::{Budget, StopReason};
@@ -40,14 +30,14 @@ use crate::util::csr::Csr;
 use crate::util::digraph::Digraph;
 use crate::util::hashing::FastMap;
 
-/// A violation. The check of causal memory, in `causal_memory`, reports its own in this form too. The two
-/// names with HB (happens-before) and the field `session` are used only there.
+/// A violation, also of the levels in `causal_memory`. Only those use the two names with HB (happens-before),
+/// and the field `session`.
 pub struct BadPattern {
     /// The paper's name: CyclicCO, WriteCOInitRead, WriteCORead, CyclicCF, WriteHBInitRead or CyclicHB.
     pub name: &'static str,
     /// A path or cycle of accesses, each of which must precede the next.
     pub accesses: Vec<u32>,
-    /// Per step: the read that implies it if it is a conflict edge, otherwise `NONE`.
+    /// Per edge: the read that implies it if it is a conflict edge or a derived one, otherwise `NONE`.
     pub conflict_reads: Vec<u32>,
     /// The session in whose view the pattern occurs, or `NONE`.
     pub session: u32,
@@ -111,7 +101,6 @@ pub fn check_causal(
     }))
 }
 
-/// Returns a pattern without conflict edges.
 fn causal_pattern(name: &'static str, accesses: Vec<u32>) -> BadPattern {
     BadPattern { name, conflict_reads: vec![NONE; accesses.len()], accesses, session: NONE }
 }
@@ -194,9 +183,7 @@ impl<'a> CausalChecker<'a> {
         let session = accesses.session[access as usize] as usize;
         let predecessor = accesses.predecessor[access as usize];
         if predecessor != NONE && accesses.session[predecessor as usize] as usize != session {
-            // An indeterminate operation, such as one that timed out, follows the earlier operations of its
-            // process, but need not precede the later ones. So it has a session of its own, whose first
-            // access has a predecessor in the process's session.
+            // The session branches off from another.
             self.inherit_clock(predecessor, session);
         }
         let source = accesses.source[access as usize];

@@ -16,18 +16,9 @@
 //! every session's order. Under causal memory (Ahamad et al. 1995), it also respects what the other sessions
 //! read.
 //!
-//! A session's reads are totally ordered, so it suffices to track the first of them that each *access* (read
-//! or write) precedes. That index only decreases. Each session takes O(n) for n accesses if few indices
-//! decrease twice, and O(n r) for r reads in the worst case.
-//!
-//! In `Accesses`, the accesses are numbered so that each session is contiguous and in order. It has:
-//!
-//! * `predecessor`: the previous access in session order, or `NONE`.
-//! * `source`: the write that a read returned, or `INITIAL` for the initial value; `NONE` for a write. Those
-//!   two are the largest numbers, so `source < INITIAL` means that there is such a write.
-//! * `write_order`: pairs of writes to one key whose order is known, such as appends to a list.
-//! * `list_reads`: (append, read) pairs in which the read's list contains the appended element. The `source`
-//!   of such a read is only its last append.
+//! A session's reads are totally ordered, so it suffices to track the first of them that each access
+//! precedes. That index only decreases. Each session takes O(n) for n accesses if few indices decrease twice,
+//! and O(n r) for r reads in the worst case.
 
 use std::collections::BTreeSet;
 
@@ -43,16 +34,15 @@ const NEVER: u32 = u32::MAX;
 /// The maximum number of derived edges that a witness justifies.
 const MAX_EXPLAINED_EDGES: usize = 40;
 
-/// A violation in a session's view. The *bad pattern* is the cycle or path of accesses that shows it.
+/// A violation in a session's view.
 pub struct ViewViolation {
     pub pattern: BadPattern,
     /// The accesses that justify the pattern's derived edges.
     pub supporting_accesses: Vec<u32>,
 }
 
-/// The session whose reads a view explains. An indeterminate operation follows the earlier accesses of its
-/// process, but need not precede the later ones, so it branches off as a session of its own. Its view must
-/// also explain those earlier accesses.
+/// The session whose reads a view explains. If it branches off, its view must also explain the earlier
+/// accesses of its process.
 #[derive(Clone, Copy)]
 struct ViewOwner {
     session: u32,
@@ -78,7 +68,6 @@ impl ViewOwner {
         }
     }
 
-    /// Returns whether an access belongs to the owner.
     fn contains(self, accesses: &Accesses, node: u32) -> bool {
         let session = accesses.session[node as usize];
         session == self.session || (session == self.parent_session && node <= self.branch_point)
@@ -136,8 +125,6 @@ pub fn check_views(
     let Some(order) = graph.topological_order_by(&accesses.begin) else {
         let name = if is_causal { "CyclicCO" } else { "CyclicHB" };
         return Ok(graph.find_short_cycle().map(|cycle| {
-            // `conflict_reads` has the read that implies each derived edge of a pattern. Here none is
-            // derived.
             let conflict_reads = vec![NONE; cycle.len()];
             let pattern = BadPattern { name, accesses: cycle, conflict_reads, session: NONE };
             ViewViolation { pattern, supporting_accesses: Vec::new() }
@@ -349,7 +336,7 @@ impl<'a> SessionView<'a> {
             let DerivedEdge { write, read, .. } = self.derived[index];
             let path = self.find_path(index, write, read);
             let is_session_step = |a: u32, b: u32| self.accesses.predecessor[b as usize] == a;
-            // Of a run of steps within one session, keep only the two ends.
+            // Of consecutive accesses within one session, keep only the two ends.
             for (position, &node) in path.iter().enumerate() {
                 let enters = position > 0 && is_session_step(path[position - 1], node);
                 if !(enters && path.get(position + 1).is_some_and(|&next| is_session_step(node, next))) {

@@ -10,14 +10,12 @@
 //! Every prefix with the write of y also has that of x, so this is violated. If bob's reads were two
 //! operations, each could see its own prefix.
 //!
-//! A *unit* is an operation or transaction, and an *access* one of its reads or writes. The check builds a
-//! graph in which unit u has a commit node 2u, where its writes take effect, and a snapshot node 2u + 1,
-//! where it reads. A snapshot follows the writes that it read, and precedes those that overwrote them. A
-//! cycle is a violation.
+//! The check builds a graph of the units' commits and snapshots. A snapshot follows the writes that it read,
+//! and precedes those that overwrote them. A cycle is a violation.
 //!
-//! Those edges need each key's *version order*, the order of its writes. If that is known for all keys that
-//! are read together, an acyclic graph proves the level. Otherwise the problem is NP-complete (Biswas and
-//! Enea 2019), and three things are tried:
+//! Those edges need each key's version order. If that is known for all keys that are read together, an
+//! acyclic graph proves the level. Otherwise the problem is NP-complete (Biswas and Enea 2019), and three
+//! things are tried:
 //!
 //! 1. An order close to real time may be valid, which proves the level.
 //! 2. Deriving further edges (saturation) may close a cycle.
@@ -47,7 +45,6 @@ pub enum PrefixVerdict {
 /// The number of nodes that saturation may visit in total.
 const MAX_SATURATION_STEPS: u64 = 60_000_000;
 
-/// Checks consistent prefix together with the additional `requirements`.
 pub fn check_consistent_prefix(
     accesses: &Accesses,
     orders: &KnownOrders,

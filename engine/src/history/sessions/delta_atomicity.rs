@@ -8,27 +8,18 @@
 //! read() -> 1   50       60
 //! ```
 //!
-//! A history is *delta-atomic* if it becomes linearizable when every read's invocation is moved delta
-//! earlier. Here the read must be able to precede `write(2)`, so it must begin by 30, and delta is 20.
+//! A history is delta-atomic if it becomes linearizable when every read's invocation is moved delta earlier.
+//! Here the read must be able to precede `write(2)`, so it must begin by 30, and delta is 20.
 //!
-//! Each write makes a *version*. Its `start` is the write's invocation, its `finish` the first completion of
-//! the write or of one of its reads, and `last_read` the last invocation of a read. Version a must precede
-//! version b if an operation on a completes before an operation on b is invoked. Two versions *conflict* if
-//! each must precede the other, and a history is linearizable unless two do (Gibbons and Korach 1997). Each
-//! conflicting pair needs some least delta, and the result is the maximum of these.
-//!
-//! A `KeyHistory` has the versions of one key, and a version's *id* is its index there. The *version order*
-//! is the order in which the writes took effect. `order_kind` says how much of it the history shows: all
-//! (`Total`), the pairs in `edges` (`Partial`), or nothing that is used here. `history.lag(invoked,
-//! returned)` is the delta that moves an invocation back to a completion, and is 0 if the invocation is not
-//! later.
+//! Version a must precede version b if an operation on a completes before an operation on b is invoked. Two
+//! versions *conflict* if each must precede the other, and a history is linearizable unless two do (Gibbons
+//! and Korach 1997). Each conflicting pair needs some least delta, and the result is the maximum of these.
 
 use super::version_orders::OrderKind;
 use super::versions::{KeyHistory, LatestTwo, Version};
 
-/// Bounds on the least delta of one key, equal if it is exact. `i64::MAX` means that no value suffices.
-///
-/// The check of k-atomicity, which measures staleness in versions instead of time, uses this type for its k.
+/// Bounds on the least delta or the least k of one key, equal if it is exact. `i64::MAX` means that no value
+/// suffices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct StalenessBounds {
     pub lower: i64,
@@ -163,8 +154,7 @@ fn last_invocation(history: &KeyHistory, version: &Version, delta: i64) -> i64 {
     version.start.max(history.move_earlier(version.last_read, delta))
 }
 
-/// Returns, for each prefix of `by_finish`, the two latest `last_invocation`s. With two, the latest one is
-/// still known if any one version is excluded.
+/// Returns, for each prefix of `by_finish`, the two latest `last_invocation`s.
 fn latest_invocations(history: &KeyHistory, by_finish: &[u32], delta: i64) -> Vec<LatestTwo> {
     let mut latest_two = LatestTwo::EMPTY;
     let mut prefixes = Vec::with_capacity(by_finish.len());

@@ -1,9 +1,7 @@
 //! Decides consistent prefix for small histories, by searching all orders of their writes.
 //!
-//! The level needs one order of all writes, in which each *unit* (operation or transaction) reads the state
-//! after some prefix. Unit u has a commit node 2u, where its writes take effect, and a snapshot node 2u + 1,
-//! where it reads. The search builds a topological order of the nodes, and *places* a node by appending it to
-//! that order.
+//! The search builds a topological order of the units' nodes, and *places* a node by appending it to that
+//! order. A version is *current* if its writer is the last placed writer of its key.
 //!
 //! ```text
 //! u0: w(x, 1)    u1: w(x, 2)    u2: w(y, 1)    u3: r(x) = 1, r(y) = 1
@@ -17,11 +15,6 @@
 //! possible never rules out an order, and the search branches only on the next commit. The same holds for all
 //! other nodes that write nothing: the commits of read-only units, and the nodes from 2 * `units.count` on,
 //! which only connect edges.
-//!
-//! An *access* is one read or write of one key, and `units.by_access` has its unit. `units.reads` lists each
-//! unit's reads as (key, source), except those of its own writes. The *source* is the access that wrote the
-//! version, or `INITIAL` for the key's initial version. A version is *current* if its writer is the last
-//! placed writer of its key.
 
 use std::collections::HashSet;
 
@@ -67,9 +60,8 @@ impl PartialSchedule {
 
 /// Returns whether some order that respects `edges` explains all reads, or `None` if the search is too large.
 ///
-/// `edges` are the pairs of nodes whose order is already known. `requirements` may bound the staleness of
-/// reads. The search ignores those bounds until it has placed all nodes, and `is_valid_order` then checks
-/// them. The result is an error if `budget`, the limit on time and memory, is exhausted.
+/// The search ignores the bounds on staleness until it has placed all nodes, and `is_valid_order` then checks
+/// them.
 pub fn has_valid_order(
     accesses: &Accesses,
     units: &Units,

@@ -8,10 +8,9 @@
 //! writes follow reads   ann: r(x) = 1, w(y, 1)            bob: r(y) = 1, w(x, 1)
 //! ```
 //!
-//! An *access* is one read or write, and a *version* is identified by its write. The order of a key's
-//! versions is often not fully known. So a guarantee is violated only if it fails for every *admissible*
-//! order: one that respects the known order of writes and, unless that contradicts it, each session's order
-//! of its own writes.
+//! A key's version order is often not fully known. So a guarantee is violated only if it fails for every
+//! *admissible* order: one that respects the known order of writes and, unless that contradicts it, each
+//! session's order of its own writes.
 //!
 //! `session_scan` checks the first two guarantees, for each session and key. The other two are about all
 //! sessions together: `check_write_order` looks for a cycle in the order that they require of all writes.
@@ -40,8 +39,8 @@ pub struct GuaranteeViolation {
     /// A cycle of accesses, each of which must precede the next; empty if `prior` and `access` show the
     /// violation alone. If a session reads versions A, B and A again, it may instead be just the read of B.
     pub cycle: Vec<u32>,
-    /// Per step of the cycle: the earlier access and the read of the session that require it, or `None` if
-    /// no such pair does.
+    /// Per edge of the cycle: the earlier access and the read of the session that require it, or `None` if no
+    /// such pair does.
     pub cycle_reasons: Vec<Option<(u32, u32)>>,
     /// The number of violations in the session.
     pub count: u64,
@@ -83,7 +82,6 @@ fn check_write_order(accesses: &Accesses, follow_reads: bool) -> Result<Vec<Guar
                 edges.push((last[index], index as u32));
             }
         }
-        // The source of a read is the write that it returned, unless that is the initial value.
         if follow_reads && !accesses.is_write[index] && accesses.source[index] < INITIAL {
             edges.push((accesses.source[index], index as u32));
         }
@@ -95,7 +93,7 @@ fn check_write_order(accesses: &Accesses, follow_reads: bool) -> Result<Vec<Guar
     let Some(cycle) = Digraph::new(accesses.len(), &edges).find_short_cycle() else {
         return Ok(Vec::new());
     };
-    // Report a step of the cycle that the guarantee requires.
+    // Report an edge of the cycle that the guarantee requires.
     let session_step = (0..cycle.len()).find(|&index| {
         let next = cycle[(index + 1) % cycle.len()] as usize;
         accesses.is_write[next] && last[next] == cycle[index]

@@ -1,13 +1,10 @@
 //! Computes how stale a register's reads are in versions: the least k for which it is k-atomic (Aiyer,
 //! Alvisi, Bazzi, "On the availability of non-strict quorum systems", DISC 2005).
 //!
-//! A history is *k-atomic* if its operations have an order that respects real time, and in which each read
+//! A history is k-atomic if its operations have an order that respects real time, and in which each read
 //! returns one of the last k versions. So 1-atomic means linearizable. If `write(1)`, `write(2)`, `write(3)`
-//! and `read() -> 1` run one after another, k is 3.
-//!
-//! Each write makes a *version*, whose id is its index in `KeyHistory::versions`. Its `start` is the write's
-//! invocation, its `finish` the first completion of the write or of one of its reads, and `last_read` the
-//! last invocation of a read. These three are only compared with each other, so any clock will do.
+//! and `read() -> 1` run one after another, k is 3. The times of versions are only compared with each other,
+//! so any clock will do.
 //!
 //! If the order of the versions is known, the least k takes O(n log n). Otherwise `compute_k` finds a lower
 //! and an upper bound, and `search_orders` closes the gap. (Golab, Hurwitz and Li, ICDCS 2013, give a
@@ -31,7 +28,6 @@ pub fn compute_k(
 ) -> Result<StalenessBounds, StopReason> {
     let versions = &history.versions;
     let infinite = StalenessBounds { lower: INFINITE, upper: INFINITE, witness: StalenessWitness::None };
-    // A read completed before its write was invoked.
     if history.future_read.is_some() {
         return Ok(infinite);
     }

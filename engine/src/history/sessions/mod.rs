@@ -1,10 +1,9 @@
 //! Checks the levels below linearizability on histories of registers and lists: session guarantees, causal
-//! consistency, bounded staleness and consistent prefix. A *session* is the operations of one client, in
-//! order.
+//! consistency, bounded staleness and consistent prefix.
 //!
 //! Every check starts from two modules. `accesses` splits the operations into single reads and writes, and
-//! finds the write that each read returned. `version_orders` collects what is known of the order of each
-//! key's writes. Then:
+//! finds the write that each read returned. `version_orders` collects what is known of each key's version
+//! order. Then:
 //!
 //! * `guarantees` checks read your writes, monotonic reads, monotonic writes, and writes follow reads. It
 //!   leaves the first two to `session_scan`.
@@ -16,6 +15,18 @@
 //! * `consistent_prefix` checks that level, alone or with other guarantees, on the graph of `units` and
 //!   `prefix_edges`. It tests a candidate order of the writes with `validation`, and leaves small undecided
 //!   histories to `exhaustive`.
+//!
+//! Terms:
+//!
+//! * An *access* is one read or write of one key, given by its index in `Accesses`. The *source* of a read is
+//!   the write that it returned, or `INITIAL`.
+//! * Each write makes a *version*. It is identified by that access, or in a `KeyHistory` by its id there.
+//!   `Version` defines its `start`, `finish` and `last_read`.
+//! * A *unit* is an operation or transaction: its writes take effect together, at its *commit* node, and its
+//!   reads see one state, at its *snapshot* node (see `units`).
+//! * A session is the accesses of one process, in order. But an indeterminate operation follows the earlier
+//!   ones of its process without preceding the later ones. So if the process continued, it *branches off* as
+//!   a session of its own, whose first access has a `predecessor` in the process's session.
 
 mod accesses;
 mod causal_consistency;

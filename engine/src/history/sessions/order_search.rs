@@ -1,10 +1,9 @@
-//! Searches for an order of a register's versions (writes) in which no read is too stale. Each read must
-//! return one of the last k versions (*k-atomic*), and must begin at most delta after its version was
-//! overwritten (*delta-atomic*).
+//! Searches for a version order of a register in which no read is too stale. Each read must return one of the
+//! last k versions (k-atomic), and must begin at most delta after its version was overwritten (delta-atomic).
 //!
-//! The search is depth-first, and *places* one version after another at the end of the order. Each takes
-//! effect as late as possible, since that makes the reads of older ones least stale. It must precede all
-//! unplaced versions, so that time is the earliest `finish` among those and itself. With k = 2:
+//! The search is depth-first, and places one version after another at the end of the order. Each takes effect
+//! as late as possible, since that makes the reads of older ones least stale. It must precede all unplaced
+//! versions, so that time is the earliest `finish` among those and itself. With k = 2:
 //!
 //! ```text
 //! version  start  finish  last_read   takes effect at   `reads` afterwards
@@ -43,11 +42,10 @@ struct PartialVersionOrder {
 pub enum SearchOutcome {
     Found,
     Impossible,
-    /// The steps ran out, or more versions overlap than fit in `WINDOW`.
+    /// `steps_left` ran out, or more versions overlap than fit in `WINDOW`.
     GaveUp,
 }
 
-/// Searches for a version order that is both k-atomic and delta-atomic.
 pub fn search_orders(
     history: &KeyHistory,
     k: usize,

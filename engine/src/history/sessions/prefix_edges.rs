@@ -1,8 +1,7 @@
 //! The edges of the graph on which `consistent_prefix` looks for a cycle.
 //!
-//! Each *unit* (operation or transaction) has a *snapshot* node, at which it reads, and a *commit* node. The
-//! *source* of a read is the write that it returned. `forced_edges` gives the edges that the history shows
-//! directly, such as that from a source to the snapshot that read it.
+//! `forced_edges` gives the edges that the history shows directly, such as that from a source to the snapshot
+//! that read it.
 //!
 //! `derive_edges` adds more. Suppose that a snapshot S read x from the write A, and that B is another write
 //! of x. B cannot lie between A and S, or S would have read B. That gives two rules:
@@ -22,8 +21,8 @@ use crate::util::digraph::Digraph;
 /// Returns the edges that every valid order respects.
 pub fn forced_edges(accesses: &Accesses, orders: &KnownOrders, units: &Units) -> Vec<(u32, u32)> {
     let mut edges = commit_edges(accesses, units);
-    // Each key has an auxiliary *initial node* before all its writes. Below, that node follows the reads of
-    // the initial value, so that one edge puts such a read before every write.
+    // Below, a key's initial node follows the reads of its initial value, so that one edge puts such a read
+    // before every write.
     for key in 0..accesses.key_count as u32 {
         let writes = orders.key_writes(key as usize).iter();
         edges.extend(writes.map(|&write| (units.initial_node(key), units.commit_node_of(write))));

@@ -4,13 +4,9 @@
 //! bob: r(x) = 1, r(x) = 2, r(x) = 1
 //! ```
 //!
-//! A *version* is a write, and an *access* is one read or write. Each read gives a `Constraint`: its version
-//! must not be older than the newest that the session has seen. Here 1 must precede 2, and 2 must precede 1,
-//! so monotonic reads is violated. How a constraint is checked depends on how much of the key's order of
-//! versions is known, its `OrderKind`.
-//!
-//! Accesses are numbered session by session, and a version has the number of its write. The `source` of a
-//! read is its version, or `INITIAL` for the initial value, which precedes all others.
+//! Each read gives a `Constraint`: its version must not be older than the newest that the session has seen.
+//! Here 1 must precede 2, and 2 must precede 1, so monotonic reads is violated. How a constraint is checked
+//! depends on the key's `OrderKind`.
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::guarantees::GuaranteeViolation;
@@ -62,7 +58,6 @@ struct NewestVersion {
     access: u32,
 }
 
-/// The state of the session being scanned.
 #[derive(Default)]
 struct SessionState {
     /// Per key. It is not cleared between sessions, so an entry counts only if it names the current one.
@@ -76,7 +71,6 @@ struct SessionState {
 }
 
 impl SessionScan<'_> {
-    /// Checks each read against what its session has done before, and returns the violations.
     fn run(mut self, budget: &Budget) -> Result<Vec<GuaranteeViolation>, StopReason> {
         let accesses = self.accesses;
         let unseen = NewestVersion { session: NONE, version: NONE, access: NONE };
@@ -104,9 +98,9 @@ impl SessionScan<'_> {
     /// Returns the earlier accesses of the process, latest first, if the session `start..end` is a
     /// compare-and-set of unknown outcome.
     ///
-    /// Such an operation may take effect after the later ones of its process, so it has a session of its own.
-    /// But its read must still respect the earlier ones. An ordinary session begins without a predecessor,
-    /// and a session without reads has nothing to check, so those inherit nothing.
+    /// Such an operation branches off, but its read must still respect the earlier accesses. An ordinary
+    /// session begins without a predecessor, and a session without reads has nothing to check, so those
+    /// inherit nothing.
     fn inherited_accesses(&self, start: usize, end: usize) -> Vec<u32> {
         let accesses = self.accesses;
         let mut inherited = Vec::new();
@@ -183,8 +177,8 @@ impl SessionScan<'_> {
         }
     }
 
-    /// Reports a constraint that no admissible order satisfies. For a partially ordered key, that depends on
-    /// the session's other constraints, so it is kept for `check_partial_orders`.
+    /// Reports a constraint that no admissible order (see `guarantees`) satisfies. For a partially ordered
+    /// key, that depends on the session's other constraints, so it is kept for `check_partial_orders`.
     fn check_constraint(&mut self, session: u32, key: u32, constraint: Constraint, state: &mut SessionState) {
         // Such a key has no admissible order at all, which another check reports.
         if self.orders.kinds[key as usize] == OrderKind::Contradictory {
@@ -259,7 +253,7 @@ impl SessionScan<'_> {
         Ok(())
     }
 
-    /// Reports a cycle of versions, each step of which is a known pair or a constraint. It is reported at the
+    /// Reports a cycle of versions, each edge of which is a known pair or a constraint. It is reported at the
     /// latest read among those constraints, which closed the cycle.
     fn report_cycle(&mut self, key: u32, cycle: Vec<u32>, key_constraints: &[Constraint]) {
         let steps = (0..cycle.len()).map(|index| (cycle[index], cycle[(index + 1) % cycle.len()]));

@@ -11,19 +11,11 @@
 //! The read certainly missed `write(2)`, and perhaps also `write(3)`, so it is 1 to 2 versions behind. Its
 //! value was overwritten between 20 and 30, and it read between 50 and 60, so it is 20 to 40 behind in time.
 //!
-//! Each write makes a *version*. That takes effect between its *start*, the write's invocation, and its
-//! *finish*, the first completion of the write or of one of its reads. The lower bounds count the versions
-//! that are certainly newer than the one read (they start after it finishes) and certainly available (they
-//! finish before the read is invoked). The upper bounds count all that may be both, including the
-//! *unobserved* writes: those of unknown outcome that no read returned.
+//! The lower bounds count the versions that are certainly newer than the one read (they start after it
+//! finishes) and certainly available (they finish before the read is invoked). The upper bounds count all
+//! that may be both, including the unobserved writes: those of unknown outcome that no read returned.
 //!
-//! The input is the `KeyHistory` of one key. A version's *id* is its index in `versions`. Version 0 is the
-//! initial value, which starts at `i64::MIN`. `reads` has the (access, version id) of each read, where an
-//! *access* is the index of a read or write in the whole history. `unobserved_starts` has the sorted
-//! invocations of the unobserved writes, which have no versions.
-//!
-//! Some histories show the order of all versions, as reads of a list do. The `order_kind` is then `Total`,
-//! the ids are in that order, and "newer" means a greater id. Otherwise only the times are used.
+//! If the version order is `Total`, "newer" means a greater id. Otherwise only the times are used.
 
 use super::version_orders::OrderKind;
 use super::versions::{KeyHistory, LatestTwo, Version};
@@ -31,7 +23,6 @@ use super::versions::{KeyHistory, LatestTwo, Version};
 /// Bounds on the staleness of one read, in versions or in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadStaleness {
-    /// Identifies the read.
     pub access: u32,
     pub lower: i64,
     pub upper: i64,
@@ -46,8 +37,7 @@ pub struct VersionIndex<'a> {
     finishes: Vec<i64>,
     /// Per index in `starts`: the earliest (finish, id) from that index on.
     suffix_min_finishes: Vec<(i64, u32)>,
-    /// Per index in `starts`: the two latest finishes up to that index. Two suffice to find the latest finish
-    /// of all these versions but any given one.
+    /// Per index in `starts`: the two latest finishes up to that index.
     prefix_max_finishes: Vec<LatestTwo>,
 }
 
@@ -198,7 +188,6 @@ pub fn time_behind(history: &KeyHistory, span: &dyn Fn(u32) -> (i64, i64)) -> Ve
         if let Some(&unobserved) = history.unobserved_starts.first() {
             first = first.min(unobserved.max(version.start));
         }
-        // `lag(a, b)` is the time from `b` to `a` in nanoseconds, or 0 if `a` is not later.
         let lower = history.lag(begin, last);
         ReadStaleness { access, lower, upper: history.lag(end, first).max(lower) }
     };
@@ -213,9 +202,8 @@ pub fn time_behind(history: &KeyHistory, span: &dyn Fn(u32) -> (i64, i64)) -> Ve
 fn effect_bounds(history: &KeyHistory) -> (Vec<i64>, Vec<i64>) {
     let versions = &history.versions;
     let mut earliest: Vec<i64> = versions.iter().map(|version| version.start).collect();
-    // The last `unordered_count` versions are appends that no read saw. Their order among themselves is
-    // unknown, and they are sorted by finish. With their starts sorted too, the nth entry has the bounds of
-    // whichever of them took effect nth.
+    // The last `unordered_count` versions are sorted by finish. With their starts sorted too, the nth entry
+    // has the bounds of whichever of them took effect nth.
     earliest[versions.len() - history.unordered_count..].sort_unstable();
     let mut latest: Vec<i64> = versions.iter().map(|version| version.finish).collect();
     for index in 1..versions.len() {

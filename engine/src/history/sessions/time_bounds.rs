@@ -7,11 +7,10 @@
 //! read() -> 1   50       60
 //! ```
 //!
-//! The read returns one of the last k = 2 versions, so the history is *2-atomic*. It becomes linearizable if
-//! the read's invocation is moved earlier by delta = 20, so it is *delta-atomic* for that delta.
+//! The read returns one of the last k = 2 versions, so the history is 2-atomic. It becomes linearizable if
+//! the read's invocation is moved earlier by delta = 20, so it is delta-atomic for that delta.
 //!
-//! Each `KeyHistory` here is built with `Clock::Time`: all its times are the recorder's timestamps. A bound
-//! of `i64::MAX` is infinite.
+//! Each `KeyHistory` here is built with `Clock::Time`.
 
 use super::delta_atomicity::{self, StalenessBounds, StalenessWitness, identity_order};
 use super::k_atomicity::{k_for_order, real_time_orders};
@@ -70,7 +69,7 @@ pub fn check_both_bounds(
         return Ok(Some(true));
     }
     let k = k.min(versions.len() as i64) as usize;
-    // Each step of the search copies k reads, so a larger k gets fewer steps.
+    // Each iteration of the search copies k reads, so a larger k gets fewer iterations.
     let mut steps_left = max_steps / k as u64;
     match search_orders(history, k, delta, &mut steps_left, budget)? {
         SearchOutcome::Found => return Ok(Some(true)),

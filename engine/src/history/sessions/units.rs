@@ -1,9 +1,7 @@
 //! The nodes of the graph on which consistent prefix is checked, and the edges that session guarantees add to
 //! it.
 //!
-//! A *unit* is an operation or transaction: its writes take effect together, and its reads see one state. An
-//! *access* is one of its reads or writes, and the *source* of a read is the write that it returned. An edge
-//! means "comes earlier in the one order of all writes". For n units, the nodes are:
+//! An edge means "comes earlier in the one order of all writes". For n units, the nodes are:
 //!
 //! ```text
 //! 2u         the commit of unit u, where its writes take effect
@@ -14,20 +12,10 @@
 //!
 //! For example, if a session reads x from unit 0 and then writes y in unit 2, a path leads from the commit of
 //! 0 through session nodes to the commit of 2.
-//!
-//! `Accesses` numbers the accesses session by session, each in its own order. `row` identifies the operation
-//! of an access, and `predecessor` is the access before it in its session, or `NONE`. A *version* is
-//! identified by the access that wrote it, or by `INITIAL` for the initial value. `INITIAL` and `NONE` are
-//! the two greatest numbers, so a version below `INITIAL` is a real write.
-//!
-//! An operation of unknown outcome is *indeterminate*. It follows the earlier operations of its process, but
-//! need not precede the later ones. So it branches off as a session of its own, with a predecessor in the
-//! other one.
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use crate::util::hashing::FastMap;
 
-/// The accesses grouped into units (operations or transactions).
 pub struct Units {
     /// The unit of each access.
     pub by_access: Vec<u32>,
@@ -40,22 +28,18 @@ pub struct Units {
 }
 
 impl Units {
-    /// Returns the commit node of the unit that contains an access.
     pub fn commit_node_of(&self, access: u32) -> u32 {
         commit_node(self.by_access[access as usize])
     }
 
-    /// Returns the node that precedes all writes to a key.
     pub fn initial_node(&self, key: u32) -> u32 {
         3 * self.count as u32 + key
     }
 
-    /// Returns the node that follows every write that the unit's session has read, up to that unit.
     pub fn session_node(&self, unit: u32) -> u32 {
         2 * self.count as u32 + unit
     }
 
-    /// Returns the total number of commit, snapshot, session and initial nodes.
     pub fn node_count(&self, accesses: &Accesses) -> usize {
         3 * self.count + accesses.key_count
     }
@@ -69,7 +53,7 @@ pub fn snapshot_node(unit: u32) -> u32 {
     2 * unit + 1
 }
 
-/// Makes a unit of the accesses of each row of the history.
+/// Makes a unit of the accesses of each history row.
 pub fn group_into_units(accesses: &Accesses) -> Units {
     let mut unit_ids: FastMap<u32, u32> = FastMap::default();
     let mut units = Units { by_access: Vec::new(), count: 0, reads: vec![], writer: vec![], reader: vec![] };
@@ -120,8 +104,8 @@ pub fn guarantee_edges(accesses: &Accesses, units: &Units) -> Vec<(u32, u32)> {
     let mut edges = Vec::new();
     // Per key: the last session that accessed it, and the version that it wrote or read.
     let mut newest = vec![(NONE, NONE); accesses.key_count];
-    // The predecessor of the current session's first access. It is `NONE` unless the session is that of an
-    // indeterminate operation, which inherits the versions that its process had accessed up to there.
+    // The predecessor of the current session's first access. It is `NONE` unless the session branches off,
+    // and so inherits the versions that its process had accessed up to there.
     let mut branch_point = NONE;
     for access in 0..accesses.len() {
         let unit = units.by_access[access];
@@ -164,8 +148,7 @@ fn version_of(accesses: &Accesses, access: u32) -> u32 {
     if accesses.is_write[access as usize] { access } else { accesses.source[access as usize] }
 }
 
-/// Returns the last version of a key accessed at or before `predecessor` in session order, or `NONE`. An
-/// indeterminate operation inherits it from its process.
+/// Returns the last version of a key accessed at or before `predecessor` in session order, or `NONE`.
 fn inherited_version(accesses: &Accesses, mut predecessor: u32, key: u32) -> u32 {
     while predecessor != NONE && accesses.key[predecessor as usize] != key {
         predecessor = accesses.predecessor[predecessor as usize];

@@ -1,9 +1,8 @@
-//! Checks whether one candidate order of each key's writes satisfies consistent prefix and the bounds on
+//! Checks whether one candidate version order of each key satisfies consistent prefix and the bounds on
 //! staleness.
 //!
-//! A *unit* is an operation or transaction. It has a commit node, where its writes take effect, and a
-//! snapshot node, where it reads. Suppose that the candidate has `w(x, 1)` before `w(x, 2)`, and that a unit
-//! that is invoked at time 50 reads x = 1. Then:
+//! Suppose that the candidate has `w(x, 1)` before `w(x, 2)`, and that a unit that is invoked at time 50
+//! reads x = 1. Then:
 //!
 //! * Its snapshot must precede the commit of `w(x, 2)`. That is an edge, and the edges must form no cycle.
 //! * If reads may be at most 20 ns stale, `w(x, 2)` must not take effect before 30. That narrows the *window*
@@ -11,11 +10,6 @@
 //!
 //! Every constraint is of one of these two kinds. So one pass in topological order decides them all, by
 //! letting each write take effect as early as possible.
-//!
-//! *Consistent prefix* requires that there is one order of all commits, of which each snapshot sees a prefix.
-//! An *access* is one read or write of a unit. The *source* of a read is the access that wrote its value, or
-//! `INITIAL` if it read the initial value. Unit u has the commit node 2u and the snapshot node 2u + 1. Any
-//! nodes after those of all units only connect edges, such as those of a session.
 
 use super::accesses::{Accesses, INITIAL};
 use super::units::{Units, commit_node, snapshot_node};
@@ -83,14 +77,13 @@ pub fn is_valid_order(
         .is_some_and(|order| windows.is_none_or(|windows| windows.is_schedulable(&graph, &order)))
 }
 
-/// Per unit: the window from `earliest` to `latest` in which its writes may take effect. Times are those of
-/// the recorder's clock if `max_delay` is set, and otherwise positions among the events.
+/// Per unit: the window from `earliest` to `latest` in which its writes may take effect. Times are ticks of
+/// the recorder's clock if `max_delay` is set, and otherwise event positions.
 struct CommitWindows {
     invoked: Vec<i64>,
     completed: Vec<i64>,
     earliest: Vec<i64>,
     latest: Vec<i64>,
-    /// Clock times are in *ticks*, which subdivide a nanosecond to order events with equal timestamps.
     ticks_per_nanosecond: i64,
 }
 

@@ -1,9 +1,8 @@
-//! Infers each key's *version order*, the order in which its writes took effect, as far as the history shows
-//! it.
+//! Infers each key's version order, as far as the history shows it.
 //!
-//! The *known write order* comes from lists, compare-and-sets and commit timestamps. Each session's order of
-//! its own writes is added, unless it contradicts that. A *session* is the sequence of one process's reads
-//! and writes. The examples show the resulting `OrderKind`:
+//! The known write order, `Accesses::write_order`, comes from lists, compare-and-sets and commit timestamps.
+//! Each session's order of its own writes is added, unless it contradicts that. The examples show the
+//! resulting `OrderKind`:
 //!
 //! ```text
 //! ann: w(x, 1), w(x, 2)   bob: w(x, 3)                 SessionsOnly
@@ -11,12 +10,6 @@
 //! ann: w(x, 1), w(x, 2)   bob: cas(x, 1, 3)            Partial: 1 is before 2 and 3
 //! ann: r(x) = [1, 2]      bob: r(x) = [2, 1]           Contradictory
 //! ```
-//!
-//! A write is identified by its index in `Accesses`, the table of all reads and writes, which is sorted by
-//! session and then in session order. Its `write_order` has the known write order as (earlier, later) pairs.
-//! An access's `predecessor` is the previous one in session order, or `NONE`. If a key holds a list, each
-//! read must be a prefix of the longest one. The key then `is_ordered_by_lists`, and otherwise it
-//! `has_incompatible_lists`.
 
 use super::accesses::{Accesses, NONE};
 use crate::util::csr::Csr;
@@ -40,7 +33,6 @@ pub enum OrderKind {
     Contradictory,
 }
 
-/// The version orders of all keys.
 pub struct KnownOrders {
     /// Per key.
     pub kinds: Vec<OrderKind>,
@@ -192,8 +184,7 @@ impl KnownOrders {
     }
 }
 
-/// Returns an edge to each indeterminate write (one of unknown outcome) from its process's previous write to
-/// the key. Such a write precedes no later operation of its process, so it has a session of its own, and
+/// Returns an edge to each write that branches off, from its process's previous write to the key.
 /// `session_edges` misses that edge.
 ///
 /// ```text

@@ -1,5 +1,5 @@
-//! The *versions* of each key, one per write, with the real-time interval in which each took effect. The
-//! measures of staleness start from these.
+//! The versions of each key, with the real-time interval in which each took effect. The measures of staleness
+//! start from these.
 //!
 //! ```text
 //! call          invoked  returned
@@ -10,16 +10,6 @@
 //!
 //! This version's `start` is 0. Its `finish` is 20, since a read had returned it by then. Its `last_read` is
 //! 50: without stale reads, it was still current at that time.
-//!
-//! `build_key_histories` is the entry point. An *access* is one read or write, identified by its index in
-//! `Accesses`. A read is *external* unless it returns a write of its own transaction.
-//!
-//! `Accesses` has a column for each attribute of an access. `row` identifies its operation or transaction,
-//! and the `source` of a read is the write that it returned. The two greatest `u32` values are no indices:
-//! `NONE` means no access, and `INITIAL` stands for the write of a key's initial value.
-//!
-//! A key's *version order* is the order in which its writes took effect. `KnownOrders` says how much of it
-//! the history shows: all of it (`Total`, by `rank`), some pairs (`Partial`), or nothing that is used here.
 
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::version_orders::{KnownOrders, OrderKind};
@@ -73,8 +63,8 @@ impl Version {
         Version { write, start, finish, finisher: write, last_read: i64::MIN, reader: NONE }
     }
 
-    /// Returns the time at which the version's *zone* starts (Gibbons and Korach 1997). Sorting by this gives
-    /// a likely version order.
+    /// Returns the time at which the version's zone starts (Gibbons and Korach 1997). Sorting by this gives a
+    /// likely version order.
     ///
     /// The zone lies between two times: the first completion and the last invocation among the write and its
     /// reads. In the example above it is 20 to 50. Without the second read it would be 10 to 20.
@@ -86,13 +76,13 @@ impl Version {
 /// The time base for staleness.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Clock {
-    /// Positions among all invocations and returns.
+    /// Event positions.
     Position,
     /// The recorder's time.
     Time,
 }
 
-/// The versions of one key and their external reads.
+/// The versions of one key, and its reads except those of their own transaction's writes.
 pub struct KeyHistory {
     /// The initial version, followed by the others in version order if that is total, and otherwise by
     /// invocation. A version's id is its index here.
@@ -110,8 +100,7 @@ pub struct KeyHistory {
     /// The invocations of the writes of unknown outcome that no read returned, ascending. They have no
     /// version.
     pub unobserved_starts: Vec<i64>,
-    /// Times are in ticks, which subdivide a nanosecond to order events with equal timestamps. It is 1 for
-    /// positions.
+    /// As in `AccessColumns`; 1 for event positions.
     pub ticks_per_nanosecond: i64,
 }
 
@@ -128,7 +117,6 @@ impl KeyHistory {
             .max(1)
     }
 
-    /// Calls the function `move_earlier` with this key's ticks.
     pub fn move_earlier(&self, invoked: i64, nanoseconds: i64) -> i64 {
         move_earlier(self.ticks_per_nanosecond, invoked, nanoseconds)
     }
@@ -155,7 +143,6 @@ fn is_external_read(accesses: &Accesses, access: usize) -> bool {
 fn find_externally_read(accesses: &Accesses) -> Vec<bool> {
     let mut is_externally_read = vec![false; accesses.len()];
     for access in (0..accesses.len()).filter(|&access| is_external_read(accesses, access)) {
-        // The source is a real write, and not the initial value.
         if accesses.source[access] < INITIAL {
             is_externally_read[accesses.source[access] as usize] = true;
         }
@@ -163,7 +150,6 @@ fn find_externally_read(accesses: &Accesses) -> Vec<bool> {
     is_externally_read
 }
 
-/// Returns the history of each key.
 pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clock) -> Vec<KeyHistory> {
     let (begin, end) = match clock {
         Clock::Position => (&accesses.begin, &accesses.end),
@@ -176,8 +162,8 @@ pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clo
         .map(|key| {
             let order_kind = orders.kinds[key];
             let written = orders.key_writes(key).iter().copied();
-            // A write is *shadowed* if its own transaction overwrites it. It then makes no version, unless
-            // another transaction read it.
+            // A write that its own transaction overwrites makes no version, unless another transaction read
+            // it.
             let is_visible =
                 |&access: &u32| !accesses.is_shadowed[access as usize] || is_externally_read[access as usize];
             let mut writes: Vec<u32> = written.filter(is_visible).collect();

@@ -1,7 +1,6 @@
 //! The contents of the key-value store during the search, with an undo log and a fingerprint.
 //!
-//! A *cell* holds the state of one key or one lease, or the revision up to which the store is compacted. The
-//! search tries an operation and may take it back:
+//! The search tries an operation and may take it back:
 //!
 //! ```text
 //! let mark = cells.mark();
@@ -9,15 +8,9 @@
 //! cells.undo(mark);       // restores both
 //! ```
 //!
-//! The *fingerprint* is a 128-bit hash of the contents, by which the search recognises a state that it has
+//! The fingerprint is a 128-bit hash of the contents, by which the search recognises a state that it has
 //! seen. Each change XORs in the hashes of the old and the new cell. So it takes constant time, and equal
 //! contents have equal fingerprints in any order of changes.
-//!
-//! A field of a cell may be unknown, such as the *tag* (an opaque version, like an ETag) of a write that
-//! timed out. The cell then has *constraints*: the comparisons that the field must satisfy.
-//!
-//! A `Key` is the number of a cell of any of the three kinds, and a `Span` is a range of such numbers. The
-//! `Schema` lists the cells. Values and tags are stored as integer codes.
 
 use super::operation::{Comparison, Entry, Field, Key, Lifetime, Origin, Schema, Span};
 use crate::util::hashing::{FastMap, hash};
@@ -25,11 +18,7 @@ use crate::util::hashing::{FastMap, hash};
 /// The state of one key or lease.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Cell {
-    /// Five fields, each of which may be unknown: whether it exists (1 or 0), its value, its version, the
-    /// revision that created it, and the number of writes since then.
     pub entry: Entry,
-    /// What will remove it: nothing, a time to live that was set before the history or by the call in some
-    /// row, or the end of a lease.
     pub lifetime: Lifetime,
     /// The index in `Cells::constraints` of the comparisons that its unknown fields must satisfy; 0 for none.
     pub constraints: u32,
@@ -63,7 +52,6 @@ impl Cell {
     }
 }
 
-/// Returns a 128-bit hash.
 pub fn fingerprint(words: &[i64]) -> u128 {
     let (mut low, mut high) = (words.len() as u64, 0);
     for &word in words {
@@ -101,7 +89,7 @@ pub struct Cells {
     /// Maps (key, tag) to the value that the tag stands for, and its writer. A tag must never stand for two
     /// values of a key. This map has the pairs that follow only from the current order, as when a call
     /// returns the tag without the value. Pairs that a single result shows are the same in every order, and
-    /// are kept elsewhere.
+    /// are in `Observations::tags`.
     tags: FastMap<(Key, i64), (i64, Origin)>,
     /// Each distinct list of constraints, so that a cell needs only its index. The first is empty.
     constraints: Vec<Vec<Comparison>>,
@@ -176,7 +164,6 @@ impl Cells {
         self.tags.get(&(key, tag))
     }
 
-    /// Records that a tag of a key stands for this value.
     pub fn add_tag(&mut self, key: Key, tag: i64, value: i64, writer: Origin) {
         self.tags.insert((key, tag), (value, writer));
         self.undo_log.push(Change::Tag(key, tag));
@@ -203,7 +190,6 @@ impl Cells {
         Mark { changes: self.undo_log.len(), fingerprint: self.fingerprint }
     }
 
-    /// Takes back all changes since the mark.
     pub fn undo(&mut self, mark: Mark) {
         while self.undo_log.len() > mark.changes {
             match self.undo_log.pop() {

@@ -1,9 +1,8 @@
 //! Decides whether a history of a key-value store is linearizable, by running several searches in rounds of
 //! growing effort.
 //!
-//! A complete search can take exponential time, mostly because each *pending* operation (one that timed out)
-//! may or may not have taken effect. So `check` splits the operations into *components* that share no key,
-//! and tries cheaper searches on each first:
+//! A complete search can take exponential time, mostly because each pending operation may or may not have
+//! taken effect. So `check` splits the operations into components, and tries cheaper searches on each first:
 //!
 //! ```text
 //! search       what it does                                 what it can prove
@@ -15,24 +14,14 @@
 //! ```
 //!
 //! A focused or relaxed search that happens not to use its shortcut can prove both too. Each search gives up
-//! after a number of steps without progress, its *patience*, and the next round gives it more. Effort is
-//! counted in steps and not in seconds, so the result is deterministic.
+//! after some units of work without progress, its *patience*, and the next round gives it more. Effort is not
+//! counted in seconds, so the result is deterministic.
 //!
 //! Finally the orders of the components are interleaved. With equal timestamps, they may form a cycle with
 //! the orders of the processes. Then one component is reordered or, if that fails, those of the cycle are
 //! searched together.
 //!
-//! Terms:
-//!
-//! * A *revision* is the value of a store-wide counter that each change raises. `Versions` says whether the
-//!   store has one, and whether it is `Consecutive`: each change raises it by exactly 1.
-//! * A *lease* is a timer to which keys can be attached. When it expires, they are all deleted in one
-//!   revision.
-//! * The store has a *cell* for each key, and after those for each lease. A `Key` is the number of a cell.
-//!   The `Schema` describes the cells, and says whether the store `starts_empty`.
-//! * A *conflict* is a reason why an operation cannot come next. The *witness* of a violation is made of
-//!   them.
-//! * A *group* is a component, given as the indexes of its operations.
+//! A `group` is a component, given as the indexes of its operations.
 
 use std::mem::take;
 
@@ -50,9 +39,9 @@ use crate::util::budget::{Budget, StopReason};
 
 /// The factor by which each round raises the limits below.
 const GROWTH: u64 = 4;
-/// The steps without progress after which a search gives up.
+/// The units of work without progress after which a search gives up.
 const PATIENCE: u64 = 200_000;
-/// A search that is to prove a violation backtracks over all operations, and gets this many more steps for
+/// A search that is to prove a violation backtracks over all operations, and gets this many more units for
 /// each.
 const STEPS_PER_OPERATION: u64 = 20;
 /// The number of recent pending operations that a focused or repairing search considers.
@@ -60,7 +49,6 @@ const WIDTH: u64 = 256;
 /// The number of operations that may be scanned for projections. Each projection scans the whole component.
 const PROJECTED_OPERATIONS: u64 = 1_000_000;
 
-/// The result of `check`.
 pub enum Decision {
     /// With the indexes of the operations that took effect, in their order.
     Holds(Vec<usize>),
@@ -71,7 +59,6 @@ pub enum Decision {
     DependsOnInitialLeases,
 }
 
-/// Checks a history whose calls have been compiled to operations on cells. Fails if the budget runs out.
 pub fn check(compiled: &Compiled, budget: &Budget) -> Result<Decision, StopReason> {
     let Compiled { ref schema, versions, ref operations, conflict, .. } = *compiled;
     // The compilation has already found a result that is impossible in any order.
@@ -128,7 +115,6 @@ struct Component<'a> {
     open_keys: Option<Vec<Key>>,
 }
 
-/// Runs the rounds of searches.
 struct Checker<'a> {
     schema: &'a Schema,
     /// The contents of the store, which all searches reuse.
@@ -169,8 +155,8 @@ impl Checker<'_> {
 
     /// Runs one round on a component. Returns `None` if that needs more effort.
     ///
-    /// `Observations` indexes what the results show in any order, and may find a contradiction without a
-    /// search. Then the searches run in the order of the table at the top, until one decides.
+    /// Building the `Observations` may find a contradiction without a search. Then the searches run in the
+    /// order of the table at the top, until one decides.
     fn decide(
         &mut self,
         component: &mut Component,

@@ -1,4 +1,4 @@
-//! The reasons why an operation on a key-value store is impossible in a given state.
+//! The reasons why an operation on a key-value store cannot be applied next in a given state.
 //! `dscheck.consistency.versioned_kv.witness` puts them into words.
 //!
 //! Suppose that row 0 has put the value 1 in the key x, and that row 1, a `get` of x, returned 2. The
@@ -7,19 +7,6 @@
 //! ```text
 //! kind: WrongEntry, subject: Call(1), other: Call(0), key: x, field: Value, code: 1
 //! ```
-//!
-//! A *revision* is a store-wide counter that each change raises; the operation that raises it *makes* that
-//! revision. A *tag* is an opaque version, such as an ETag.
-//!
-//! A *row* is the index of a call in the history. An `Origin` names a call, the expiry of a key, or the
-//! initial state. A key's *entry* is what the store holds for it, and a `Field` is one part of that, such as
-//! the value or the version. An operation *shows* whatever its recorded result reveals.
-//!
-//! A *watch* is a subscription to changes. Each of its responses delivers *events*, one for each change, or
-//! reports *progress*: a revision up to which all events have been delivered.
-//!
-//! The checker searches for an order of the operations by applying them to a store one at a time. A conflict
-//! says why an operation cannot be applied next.
 
 use super::operation::{Field, Key, Origin, UNKNOWN};
 
@@ -80,10 +67,9 @@ pub struct Conflict {
     /// For `Stale` and `ReusedTag`: the operation that wrote the entry.
     pub writer: Origin,
     pub key: Option<Key>,
-    /// The part of the entry that is in question.
     pub field: Field,
-    /// The content of `field` (the integer code of a value or tag, or a number), a revision, or a count.
-    /// It is `UNKNOWN` if the kind has none.
+    /// The content of `field` (the value code of a value or tag, or a number), a revision, or a count. It is
+    /// `UNKNOWN` if the kind has none.
     pub code: i64,
 }
 
@@ -93,12 +79,10 @@ impl Conflict {
         Conflict { kind, subject, other, writer, key: None, field: Field::Version, code: UNKNOWN }
     }
 
-    /// Sets `other` and `code`.
     pub fn against(self, other: Origin, code: i64) -> Conflict {
         Conflict { other, code, ..self }
     }
 
-    /// Sets the key.
     pub fn on(self, key: Key) -> Conflict {
         Conflict { key: Some(key), ..self }
     }

@@ -3,16 +3,6 @@
 //!
 //! For example, a history with only `put(x, 1)` and `get(y) -> nil` tests nothing: a store that drops every
 //! write would pass. With a `get(x)` after the put, it does.
-//!
-//! The input is the *compiled* history. Each operation in it is a list of *steps* on numbered keys, and each
-//! recorded result is a step that checks the store:
-//!
-//! * `Read(key, entry)`: the key had this *entry*, which is its value and version, or `ABSENT`.
-//! * `Guard(comparisons, false)`: the call was refused, so one of the comparisons was false.
-//! * `Watch(response)`: a watch delivered these events, each a change of a key.
-//!
-//! An operation's `origin` says which recorded call it comes from, if any. The *revision* is a counter of the
-//! whole store that each change raises.
 
 use super::compile::Compiled;
 use super::operation::{Entry, Field, Operation, Origin, Step, UNKNOWN, visit_steps};
@@ -86,8 +76,8 @@ fn shows_entry(step: &Step) -> bool {
 
 /// Returns whether a step checks a recorded result.
 ///
-/// Every step that only reads does. So does a put whose value and *tag* were both recorded. A tag is an
-/// opaque version, such as an ETag, and the store must not give the same tag to another value of the key.
+/// Every step that only reads does. So does a put whose value and tag were both recorded, since the store
+/// must not give the same tag to another value of the key.
 fn is_checked(step: &Step) -> bool {
     step.is_read_only() || matches!(*step, Step::Put { value, tag, .. } if value != UNKNOWN && tag != UNKNOWN)
 }

@@ -1,4 +1,4 @@
-//! The operations on a key-value store, in the form that the search runs: lists of simple *steps* on numbered
+//! The operations on a key-value store, in the form that the search runs: lists of simple steps on numbered
 //! keys.
 //!
 //! A recorded result becomes a step that checks it. So an operation is possible in a state exactly if all its
@@ -11,20 +11,6 @@
 //! put(x, 2, if_value: 1) -> refused    Guard([x has value 1], false)
 //! range(a to d) -> only b              Read(b, exists), Absent(a..b), Absent(c..d)
 //! ```
-//!
-//! The store's state is an array of *cells*: one for each key, one for each lease, and one for the revision
-//! up to which it is compacted. Depending on `Versions`, a key's version is a *tag*, which is opaque like an
-//! ETag, or a *revision*, a store-wide counter that each change raises. Values and tags are *codes*: integers
-//! that are equal exactly if the values are.
-//!
-//! The *search* looks for an order of the operations that explains all results. The other terms are etcd's:
-//!
-//! * A *lease* is an object with a time to live (`ttl`). Keys can be attached to it, and are deleted with it.
-//! * To *compact* the store up to a revision discards the older revisions, which can then no longer be read.
-//! * A *watch* is a subscription that reports the changes of some keys.
-//!
-//! A *row* is the index of a call in the history. A call is *pending* if its outcome is unknown, for example
-//! after a timeout.
 
 use std::ops::{Index, IndexMut, Range};
 
@@ -81,7 +67,6 @@ impl Entry {
         self
     }
 
-    /// Returns a field, unless it is unknown.
     pub fn get(&self, field: Field) -> Option<i64> {
         Some(self[field]).filter(|&code| code != UNKNOWN)
     }
@@ -123,7 +108,6 @@ impl Comparison {
         Comparison { key, field, relation: Relation::Equal, operand }
     }
 
-    /// Returns whether it is true if the field has this content.
     pub fn accepts(&self, code: i64) -> bool {
         match self.relation {
             Relation::Equal => code == self.operand,
@@ -151,7 +135,7 @@ pub enum Lifetime {
     Forever,
     /// It was set before the history began, so it may expire at any time.
     Initial,
-    /// The `ttl` of the call in this row.
+    /// The `ttl` of the call in this history row.
     Timer(u32),
     /// The key is deleted with this lease.
     Lease(Key),
@@ -260,12 +244,10 @@ pub fn visit_steps<'a>(steps: &'a [Step], visit: &mut dyn FnMut(&'a Step)) {
     }
 }
 
-/// Returns the span of one key.
 pub fn span_of(key: Key) -> Span {
     key..key + 1
 }
 
-/// Returns whether one of the spans has a key.
 pub fn contains(spans: &[Span], key: Key) -> bool {
     spans.iter().any(|span| span.contains(&key))
 }
@@ -275,7 +257,7 @@ pub fn contains(spans: &[Span], key: Key) -> bool {
 pub struct Moment {
     /// Nanoseconds. If the history has no times, it equals `position`.
     pub time: i64,
-    /// Its rank among all events of the history, which orders those with equal times.
+    /// The event position, which orders events with equal times.
     pub position: i64,
 }
 
@@ -284,7 +266,7 @@ pub struct Moment {
 pub enum Origin {
     /// The state before the history.
     Initial,
-    /// The call in this row.
+    /// The call in this history row.
     Call(u32),
     /// The expiry of the `ttl` that the call in this row set.
     Expiry(u32),

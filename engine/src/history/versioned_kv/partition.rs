@@ -12,13 +12,6 @@
 //!
 //! `project` keeps only what the operations do to one key. For y, that is B's put and C. A projection is much
 //! easier to search, but forgets that B is atomic, so it can only prove a violation.
-//!
-//! An operation is a list of *steps* that check or change the store atomically. It is *pending* if it never
-//! returned, and may then take effect or not. A *revision* is a value of a store-wide counter of changes.
-//!
-//! The store's state is an array of *cells*, and a *span* is a range of cells. The keys come first. Then
-//! comes one cell for the revision up to which the store is compacted, and one for each *lease*, whose end
-//! deletes the keys that are attached to it. The type `Key` is the number of any cell.
 
 use super::operation::{Entry, Key, Operation, Schema, Step, WatchResponse, contains, span_of};
 

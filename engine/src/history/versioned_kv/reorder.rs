@@ -5,11 +5,10 @@
 //! bob: put(y, 2) from 0 to 5, then put(x, 2) from 5 to 9
 //! ```
 //!
-//! A *component* is a group of operations that shares no key with the others, and is linearized by itself.
-//! Here x and y each have one. Calls of different processes that touch at time 5 count as concurrent. So the
-//! search may put bob first on x, and ann first on y. Together with each process's own order, that is a
-//! cycle. A `Cycle` lists one *edge*, a pair of operations in their order, from each component on it.
-//! `break_cycle` searches x again, and requires ann's put to come first. Then the cycle is gone.
+//! Here x and y each have a component, which is linearized by itself. Calls of different processes that touch
+//! at time 5 count as concurrent. So the search may put bob first on x, and ann first on y. Together with
+//! each process's own order, that is a cycle. `break_cycle` searches x again, and requires ann's put to come
+//! first. Then the cycle is gone.
 //!
 //! This is a local search, which may miss a solution. The caller then searches the components of the cycle
 //! together, which is far harder.
@@ -23,8 +22,8 @@ use super::ties::{Cycle, Edge};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastSet;
 
-/// The steps without progress after which a search gives up. An impossible order uses them all, so each edge
-/// of a cycle first gets only a few.
+/// The units of work without progress after which a search gives up. An impossible order uses them all, so
+/// each edge of a cycle first gets only a few.
 const PATIENCES: [u64; 3] = [1_000, 20_000, 400_000];
 /// A fast, incomplete search. Of the operations that never returned, it tries only this many recent ones.
 const STRATEGY: Strategy = Strategy::Focused(256);
@@ -46,14 +45,12 @@ impl Linearization {
         Linearization { members, order, edges: Vec::new() }
     }
 
-    /// Returns whether the order has an edge's operations in that order.
     fn has(&self, edge: Edge) -> bool {
         self.order.iter().skip_while(|&&index| index != edge.earlier).any(|&index| index == edge.later)
     }
 }
 
-/// Breaks the cycles of one history. `operations` are all its operations. `schema` and `versions` describe
-/// the store, and are only passed on to the search, as is `cells`, the store's contents during a search.
+/// Breaks the cycles of one history. `operations` are all its operations.
 pub struct Reorderer<'a> {
     schema: &'a Schema,
     versions: Versions,
@@ -128,7 +125,6 @@ impl<'a> Reorderer<'a> {
     ) -> Result<Option<Linearization>, StopReason> {
         let Reorderer { schema, versions, budget, .. } = *self;
         let operations: Vec<_> = members.iter().map(|&index| self.operations[index]).collect();
-        // The observations index what the results show about the store, so that the search can prune early.
         let Ok(observations) = Observations::new(&operations, versions) else { return Ok(None) };
         let problem = Problem { schema, versions, operations: &operations, observations };
         // The search numbers the operations by their positions in `members`.

@@ -8,17 +8,11 @@
 //!
 //! Calls of different processes that touch in time count as concurrent. So x alone is linearizable, with
 //! bob's get before ann's put, and likewise y. But each process's put precedes its own get, so the two orders
-//! form a cycle, and the history is violated. With ties, it is therefore not enough to check each *component*
-//! (a group of operations that shares no key with the others) by itself.
+//! form a cycle, and the history is violated. With ties, it is therefore not enough to check each component
+//! by itself.
 //!
-//! `Predecessors` lists the operations that each must follow although their intervals overlap. `interleave`
-//! merges the orders of all components, or finds such cycles. Operations are identified by their index, in
-//! order of invocation.
-//!
-//! A `Moment` is a time, and a position that orders the events of equal time. Invocations come before returns
-//! there, so the intervals of tied calls overlap. An operation's `Origin` is the initial state, the call in
-//! some row of the history, or the *expiry* of the time to live (`ttl`) that such a call set. One call may be
-//! several operations: a read of a range that is not atomic has one for each key.
+//! At equal times, invocations have earlier event positions than returns, so the intervals of tied calls
+//! overlap. Operations are identified by their index, in order of invocation.
 
 use std::ops::Range;
 
@@ -93,7 +87,6 @@ impl Predecessors {
         Predecessors { list_of, lists, indexes }
     }
 
-    /// Makes `edge.earlier` a predecessor of `edge.later`.
     pub fn add(&mut self, edge: Edge) {
         let start = self.indexes.len();
         self.indexes.extend_from_within(self.lists[self.list_of[edge.later]].clone());

@@ -35,15 +35,9 @@ pub struct Edge {
 pub enum EdgeKind {
     Session,
     RealTime,
-    WriteRead {
-        key: u32,
-    },
-    WriteWrite {
-        key: u32,
-    },
-    ReadWrite {
-        key: u32,
-    },
+    WriteRead { key: u32 },
+    WriteWrite { key: u32 },
+    ReadWrite { key: u32 },
 }
 
 /// An order of two writers, and the cycle that the opposite order would close.

@@ -1,8 +1,4 @@
-//! The accesses (single reads and writes) of a history, as Python passes them.
-//!
-//! An operation is *indeterminate* if its outcome is unknown. It precedes no later operation of its process.
-//! So if the process continued, the operation has a session of its own, and its first access has a
-//! `predecessor` in another session.
+//! The accesses of a history, as Python passes them.
 
 use super::{INITIAL, NONE};
 
@@ -28,14 +24,14 @@ pub struct AccessColumns {
     pub is_write: Vec<u8>,
     /// A combination of the flags above.
     pub flags: Vec<u8>,
-    /// Codes: integers that are equal exactly if the values are. The `value` of a list is its last element.
+    /// Value codes. The `value` of a list is its last element.
     pub key: Vec<i64>,
     pub value: Vec<i64>,
     /// For a read of a list: its index in `Lists`; otherwise -1.
     pub list: Vec<i64>,
-    /// The row of its operation in the history.
+    /// The history row of its operation.
     pub row: Vec<u32>,
-    /// The positions of its operation's invocation and completion among all events.
+    /// The event positions of its operation's invocation and completion.
     pub begin: Vec<i64>,
     pub end: Vec<i64>,
     /// Invocation and completion times, in ticks.

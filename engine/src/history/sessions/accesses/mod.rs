@@ -1,8 +1,4 @@
-//! The input of the session checks: the reads and writes of a history in columns, with the write that each
-//! read returned.
-//!
-//! An *access* is one read or one write of one key. The *source* of a read is the write whose value it
-//! returned.
+//! The input of the session checks: the accesses of a history in columns, with the source of each read.
 //!
 //! ```text
 //! session  operation       accesses             source
@@ -12,11 +8,12 @@
 //! bob      read(y) -> nil  3: read y = nil      INITIAL
 //! ```
 //!
-//! `Accesses::new` takes the `columns` from Python, and finds the sources (`reads_from`). It also collects
-//! the known order of writes: here 0 is before 2, because a compare-and-set replaces what it read. A read of
-//! a list shows the order of its appends (`list_order`), and its source is the append of its last element.
+//! `Accesses::new` also collects the known order of writes: here 0 is before 2, because a compare-and-set
+//! replaces what it read. An indeterminate write is kept only if it was *observed*, that is, read.
 //!
-//! A write is *indeterminate* if its outcome is unknown. It is kept only if it was *observed*, that is, read.
+//! * `columns`: the input from Python.
+//! * `reads_from`: finds the sources. That of a list is the append of its last element.
+//! * `list_order`: derives the order of appends from the lists that were read.
 
 mod columns;
 mod list_order;
@@ -180,7 +177,6 @@ impl Accesses {
         self.input_index.len()
     }
 
-    /// Returns the writes grouped by key.
     pub fn writes_by_key(&self) -> Csr<u32> {
         let writes = (0..self.len()).filter(|&access| self.is_write[access]);
         Csr::from_pairs(self.key_count, writes.map(|access| (self.key[access], access as u32)))

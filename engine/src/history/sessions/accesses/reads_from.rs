@@ -1,7 +1,7 @@
-//! Finds the *source* of each read, the write whose value it returned, by key and value.
+//! Finds the source of each read, by key and value.
 //!
 //! After `write(x, 1)`, `write(x, 2)` and another `write(x, 2)`, a read of 1 has the first as its source. A
-//! read of 2 is *ambiguous*, and a read of 3 is *out of thin air*.
+//! read of 2 is ambiguous, and a read of 3 is out of thin air.
 //!
 //! If there are ambiguous reads, Python checks the history twice. Without `guess_sources`, they are dropped,
 //! so a violation in the rest is real. With it, each gets a likely source, so a pass shows one valid
@@ -16,7 +16,6 @@ use crate::util::hashing::FastMap;
 /// Maps each (key, value) to its first write.
 type Writers = FastMap<(u32, i64), u32>;
 
-/// The sources of the reads.
 pub struct ReadsFrom {
     /// Per access: the number of its key.
     pub key: Vec<u32>,

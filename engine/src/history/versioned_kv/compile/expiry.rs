@@ -12,18 +12,7 @@
 //! The expiry takes effect at some point of its interval, like any other operation, so the search needs no
 //! clock. It deletes x only if x still has that lifetime, and so does nothing if x has been written again.
 //!
-//! Terms:
-//!
-//! * A `ttl` is a time to live. A *lease* is an object with a `ttl`, whose end deletes the keys attached to
-//!   it. It is stored like a key: it exists from its grant until it expires or is revoked.
-//! * The store is an array of *cells*, and a `Key` is the number of one. The keys come first, then one cell
-//!   for another purpose (`schema.compaction()`), and then the leases. Unless `schema.starts_empty`, keys and
-//!   leases may exist from before the history.
-//! * A call is compiled to *steps*, which take effect atomically. `Read(cell, PRESENT)` requires that the
-//!   cell exists, and `Schedule` sets its lifetime, which also creates a lease.
-//! * A *row* is a call of the history. It is *pending* if its outcome is unknown. Its `returned` is then
-//!   `None`, and it may take effect at any later time, or never.
-//! * A `Moment` is a time with a *position*, the event's rank in the history, which orders equal times.
+//! A lease is stored like a key: it exists from its grant until it expires or is revoked.
 //!
 //! The compiler first compiles all calls, which collects the `timers`. It then calls `add_unnamed_grants`,
 //! and last `add_expiries`.
@@ -73,8 +62,7 @@ impl<'a> Compiler<'a> {
         Ok(ttl)
     }
 
-    /// Returns the cell of a lease, given the integer code of its id. A new lease gets the next cell, and an
-    /// empty list of attached keys in `schema.leased`.
+    /// Returns the cell of a lease, given the value code of its id. A new lease gets the next cell.
     pub(super) fn number_lease(&mut self, code: i64) -> Key {
         *self.leases.entry(code).or_insert_with(|| {
             self.schema.leased.push(Vec::new());
@@ -117,7 +105,6 @@ impl<'a> Compiler<'a> {
         Ok(())
     }
 
-    /// Compiles `grant`, `renew` or `revoke`.
     pub(super) fn change_lease(&mut self, call: &mut Call<'a>) -> Parsed<()> {
         let (is_grant, is_revoke) = (call.row.function == "grant", call.row.function == "revoke");
         // The store may choose another `ttl` or id than the call requested, so the result takes precedence.
@@ -148,7 +135,6 @@ impl<'a> Compiler<'a> {
         Ok(())
     }
 
-    /// Returns whether the history has a `ttl` or a lease.
     pub(super) fn has_expiry(&self) -> bool {
         self.has_ttl || !self.leases.is_empty()
     }

@@ -1,4 +1,4 @@
-//! Numbers the keys of a history in their order, so that a range of keys is a *span*: a range of numbers.
+//! Numbers the keys of a history in their order, so that a range of keys is a span.
 //!
 //! ```text
 //! key      "a/1"  "a/2"  "b/1"
@@ -6,9 +6,7 @@
 //! ```
 //!
 //! The prefix "a/" is then the span `0..2`, and the keys from "a/2" on are `1..3`. Only keys that the history
-//! names get a number. They are given as *codes*: the integers that stand for values in a history.
-//! `Values` decodes a code into a `Scalar`. `Fields` is the map that is a call's argument, and to *take* a
-//! field is to read it and remove it. `Parsed` is a result whose error says why the call is invalid.
+//! names get a number.
 
 use std::mem::discriminant;
 
@@ -17,7 +15,6 @@ use crate::history::reading::pool::NIL;
 use crate::history::versioned_kv::operation::{Key, Span, span_of};
 use crate::util::hashing::{FastMap, FastSet};
 
-/// All keys of a history.
 pub struct Keys<'a> {
     values: &'a Values<'a>,
     /// Each key with its code, in the order of their numbers.
@@ -70,7 +67,6 @@ impl<'a> Keys<'a> {
         Ok(Some(vec![span]))
     }
 
-    /// Returns the keys that start with a string.
     fn find_prefix(&self, code: i64) -> Parsed<Span> {
         let Scalar::Text(prefix) = self.values.scalar(code) else {
             return expected("prefix", "a string", code);

@@ -6,29 +6,17 @@
 //! steps:   Guard([x is absent], true), Put(x, value 2, tag "e1")
 //! ```
 //!
-//! `compile` is the entry point. It makes two passes over the calls:
+//! `compile` makes two passes over the calls:
 //!
-//! 1. `survey` collects all keys, which `keys` numbers in their order, and finds out what kind of versions
-//!    the store has.
-//! 2. `Compiler::add` compiles each call with `reads`, `writes`, `watches` or `expiry`. Those take the fields
-//!    of its argument and result one by one (`values`), and a field that is left over is an error.
+//! * `survey`: the first pass. It collects all keys, which `keys` numbers in their order, and finds out what
+//!   kind of versions the store has.
+//! * `reads`, `writes`, `watches`, `expiry`: the second, which compiles each call.
+//! * `values`: decodes arguments and results. To *take* a field is to read it and remove it, and a field that
+//!   is left over is an error.
 //!
 //! A malformed call is `Invalid`. A well-formed result that no store could return, such as a range with one
-//! key twice, is a violation instead, and is kept as a `Conflict`. Keys, arguments and results are *codes*:
-//! integers that stand for values. `docs/reference/versioned-kv.md` defines all functions and fields.
-//!
-//! Other terms:
-//!
-//! * A call is *pending* if its outcome is unknown. It may take effect at any later time, or never.
-//! * A key's *version* is either a *tag*, which is opaque like an ETag, or a *revision*: a value of a
-//!   store-wide counter that each change raises. With `Versions::Consecutive`, a change raises it by exactly
-//!   1, and with `Versions::Revisions`, it may skip numbers.
-//! * A `ttl` is a time to live. A *lease* is created by a *grant* and extended by a *renewal*, and its end
-//!   deletes the keys that are attached to it.
-//! * Keys and leases are numbered as *cells*, which the `Schema` lists. A *span* is a range of cells, and an
-//!   *entry* is the content of one: whether it exists, its value and its version.
-//! * `Guard(comparisons, true)` checks that all comparisons are true, and `Guard(comparisons, false)` that
-//!   one is false. `Either(first, second)` runs one of two lists of steps.
+//! key twice, is a violation instead, which `report` keeps as a `Conflict`. `docs/reference/versioned-kv.md`
+//! defines all functions and fields.
 
 mod expiry;
 mod keys;
@@ -56,7 +44,7 @@ use crate::util::hashing::FastMap;
 
 /// A recorded call that did not fail. `result` and `returned` are `None` if its outcome is unknown.
 pub struct Row<'a> {
-    /// Its index in the history.
+    /// Its history row.
     pub number: u32,
     pub process: i64,
     pub function: &'a str,
@@ -106,14 +94,13 @@ pub struct Compiled {
     pub longest_ttl: Option<i64>,
 }
 
-/// The reason why `compile` failed.
 pub enum Failure {
     /// The call in this row is malformed.
     Invalid(u32, Invalid),
     Stopped(StopReason),
 }
 
-/// Compiles rows that are in the order of their invocations.
+/// The rows must be in the order of their invocations.
 pub fn compile<'a>(
     values: &'a Values<'a>,
     rows: &[Row],
@@ -175,7 +162,7 @@ struct Call<'a> {
     /// Its key, until the function's compiler takes it. A key that is left over is an error.
     key: Option<i64>,
     argument: Fields<'a>,
-    /// Empty unless `has_result`.
+    /// Empty unless `has_result`, which is false if the call is pending.
     result: Fields<'a>,
     has_result: bool,
     /// Whether it has a key or a list of keys, and not a prefix or bounds.
@@ -232,7 +219,6 @@ struct Compiler<'a> {
     /// The pending grants whose id the store was to choose, with their `ttl`. Each may have created one of
     /// several leases, so `add_unnamed_grants` compiles them once all leases are known.
     unnamed_grants: Vec<(&'a Row<'a>, Option<i64>)>,
-    /// Whether any call has a `ttl`.
     has_ttl: bool,
     has_uncertain_ttl: bool,
     deletes_ranges: bool,
@@ -244,7 +230,7 @@ impl<'a> Compiler<'a> {
     fn new(values: &'a Values<'a>, survey: &Survey, options: &'a Options) -> Self {
         let keys = Keys::new(values, &survey.keys);
         let schema = Schema {
-            // The cell after the keys has no name. It holds the revision up to which the store is compacted.
+            // The cell of the compacted revision has no name.
             names: keys.sorted.iter().map(|&(_, code)| code).chain([NIL]).collect(),
             key_count: keys.all().end,
             leased: Vec::new(),
@@ -270,7 +256,6 @@ impl<'a> Compiler<'a> {
         }
     }
 
-    /// Compiles one call, and adds its operations.
     fn add(&mut self, row: &'a Row<'a>) -> Parsed<()> {
         let mut call = self.begin(row, row.function, self.expand_argument(row)?, row.result)?;
         if row.key != NIL && call.key.replace(row.key).is_some_and(|key| key != row.key) {
@@ -325,7 +310,6 @@ impl<'a> Compiler<'a> {
         })
     }
 
-    /// Adds the steps of a function to `call`.
     fn dispatch(&mut self, function: &str, call: &mut Call<'a>) -> Parsed<()> {
         match function {
             "get" => self.read_at_revision(call, Self::get),

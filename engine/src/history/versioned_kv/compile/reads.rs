@@ -9,27 +9,7 @@
 //! ```
 //!
 //! The second result may have been cut off by its limit, so it says nothing of the keys after b. The third
-//! reads an old *revision*, a value of the store-wide counter of changes. `compact` discards the revisions
-//! before a given one.
-//!
-//! A *step* is a check or a change of the store's state. `Read` checks a key's entry, and `Absent` that no
-//! key of a span exists. `Reached(7)` checks that the store's revision is at least 7, and `NotReached(7)`
-//! that it is less. `Guard(comparisons, expected)` checks that the conjunction of the comparisons has the
-//! value `expected`. `Past(7, steps)` checks the steps against the state at revision 7.
-//!
-//! Other terms:
-//!
-//! * An *entry* is what the store has for one key: `exists`, `value`, `version`, `created` (the revision that
-//!   created the key) and `writes` (their number since then). A field that was not recorded is `UNKNOWN`, and
-//!   `Entry::ANY` has only such fields.
-//! * Keys are numbered in their sorted order, and a *span* is a range of those numbers.
-//! * A *code* is an integer that stands for a recorded value; `NIL` is that of nil.
-//! * To *take* a field is to remove it from the call's argument or result. `finish` then rejects any field
-//!   that is left over.
-//!
-//! A malformed call is rejected with `invalid`. A well-formed result that no store could return is a
-//! violation instead, which `report` records. If a call's outcome is unknown, `has_result` is false and its
-//! result has no fields. `is_nested` means that it is a request within a transaction.
+//! reads an old store revision. `compact` discards the revisions before a given one.
 
 use super::values::{Fields, Parsed, invalid};
 use super::{Call, Compiler};
@@ -65,8 +45,7 @@ impl<'a> Compiler<'a> {
         for field in Field::ALL {
             entry[field] = self.take_field(fields, field)?.unwrap_or(UNKNOWN);
         }
-        // `numbers` are `version`, `created` and `writes`. In some stores a version is an opaque tag, such as
-        // an ETag, and not a revision. A tag of 0 does not mean "absent".
+        // `numbers` are `version`, `created` and `writes`. A tag of 0 does not mean "absent".
         let Entry([exists, value, numbers @ ..]) = entry;
         let has_zero =
             (self.versions.are_revisions() && entry[Field::Version] == 0) || numbers[1..].contains(&0);
@@ -92,7 +71,7 @@ impl<'a> Compiler<'a> {
         previous.finish().map(|()| entry)
     }
 
-    /// Takes the keys of a range or a watch, as ranges of their numbers. Without any, it is about all keys.
+    /// Takes the keys of a range or a watch. Without any, it is about all keys.
     pub(super) fn take_keys(&self, call: &mut Call) -> Parsed<Vec<Span>> {
         if let Some(spans) = self.keys.take_selection(&mut call.argument)? {
             return Ok(spans);
@@ -148,8 +127,7 @@ impl<'a> Compiler<'a> {
     /// Returns the steps that check the `error`, or the success, of a call which needs the revisions from
     /// `oldest` to `at`.
     fn check_revision(&self, at: i64, oldest: i64, error: Option<&str>) -> Vec<Step> {
-        // The revision up to which the store is compacted is kept as the value of an extra key. `oldest` is
-        // still readable if that value is at most `oldest`.
+        // `oldest` is still readable if the compacted revision is at most `oldest`.
         let key = self.schema.compaction();
         let is_kept = Comparison { key, field: Field::Value, relation: Relation::Less, operand: oldest + 1 };
         match error {
@@ -178,9 +156,6 @@ impl<'a> Compiler<'a> {
     /// count      the number of all selected keys that exist, regardless of the limit
     /// more       whether the limit has cut off further entries
     /// ```
-    ///
-    /// `call.revisions` holds the store's revision, if the result has one. `check_count` adds a step which
-    /// checks that the number of selected keys that exist lies in the given range.
     pub(super) fn range(&mut self, call: &mut Call<'a>) -> Parsed<()> {
         let spans = self.take_keys(call)?;
         let limit = call.argument.positive("limit")?;

@@ -1,6 +1,5 @@
 //! A first pass over the calls on a key-value store, for what must be known to compile any of them: all keys,
 //! and what kind of versions the store has.
-//! *Compiling* converts a recorded call into the checker's own form of an operation.
 //!
 //! ```text
 //! the history has                      the versions are taken as
@@ -10,7 +9,6 @@
 //! ```
 //!
 //! This pass reports no errors. It skips what it does not understand, and leaves that to the compiler.
-//! Arguments and results are given as *codes*: the integers that stand for values in a history.
 
 use super::Row;
 use super::values::{Scalar, Values};
@@ -26,9 +24,9 @@ const MIN_OPAQUE_TAG_LENGTH: usize = 8;
 pub struct Survey {
     /// The codes of all keys, also of those inside arguments and results.
     pub keys: FastSet<i64>,
-    /// Whether the field `created` occurs: the revision of the write that created a key.
+    /// Whether the field `created` occurs.
     pub has_created: bool,
-    /// Whether the field `writes` occurs: the number of writes to a key since it was last absent.
+    /// Whether the field `writes` occurs.
     pub has_writes: bool,
     /// Whether `version` or `if_version` occurs.
     pub has_versions: bool,
@@ -39,7 +37,6 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// Adds one call. `values` decodes its codes.
     pub fn add(&mut self, values: &Values, row: &Row) {
         self.keys.insert(row.key);
         self.has_revisions |= row.function == "watch";
@@ -84,7 +81,6 @@ impl Survey {
 
     /// Adds the fields of a map, and of those nested in it. Any other value is ignored.
     fn add_map(&mut self, values: &Values, map: i64) {
-        // The items of a map are its field names and values, in turn. NIL is the code of null.
         for pair in values.items(map, Kind::Map).unwrap_or_default().chunks(2) {
             let code = pair[1];
             match &*values.text(pair[0]) {

@@ -1,15 +1,6 @@
-//! Reads the arguments and results of calls on a key-value store, which a history holds as *codes*: integers
-//! that stand for values.
+//! Decodes the arguments and results of calls on a key-value store from their value codes.
 //!
-//! ```text
-//! code                           value
-//! NIL (i64::MIN)                 nil
-//! others below COMPOUND_BASE     that integer itself
-//! COMPOUND_BASE (2^61) + i       the list, set or map number i
-//! ATOM_BASE (2^62) and above     an atom: any other value, such as a string, a Boolean or a fraction
-//! ```
-//!
-//! `Values` decodes them, and `Fields` parses a map by *taking* one field after another:
+//! `Fields` parses a map by taking one field after another:
 //!
 //! ```text
 //! let mut fields = values.fields("the argument", code)?;   // {"limit": 2, "limt": 3}
@@ -34,7 +25,6 @@ pub struct Invalid {
 
 pub type Parsed<T> = Result<T, Invalid>;
 
-/// Fails with this message.
 pub fn invalid<T>(message: &str) -> Parsed<T> {
     Err(Invalid { message: message.into(), code: None })
 }
@@ -123,7 +113,7 @@ impl<'a> Values<'a> {
     }
 }
 
-/// The fields of a map that have not been taken yet. Any that is left at the end is an error.
+/// The fields of a map that have not been taken yet.
 pub struct Fields<'a> {
     values: &'a Values<'a>,
     name: &'static str,
@@ -132,7 +122,6 @@ pub struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Adds a field.
     pub fn with(mut self, name: &str, code: i64) -> Self {
         self.rest.push((name.as_bytes().into(), code));
         self

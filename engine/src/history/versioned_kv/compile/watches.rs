@@ -1,8 +1,8 @@
 //! Compiles the responses of watches on a key-value store, and checks the order of their events.
 //!
-//! A watch must deliver every change of its keys, in the order of their *revisions*: the values of the
-//! store-wide counter of changes. Each response is recorded as a call of its own, and *covers* the revisions
-//! since the previous one. For a watch from revision 3:
+//! A watch must deliver every change of its keys, in the order of their store revisions. Each response is
+//! recorded as a call of its own, and *covers* the revisions since the previous one. For a watch from
+//! revision 3:
 //!
 //! ```text
 //! response                 covers
@@ -13,11 +13,6 @@
 //!
 //! The order is checked here, because it does not depend on any other call. Whether the events are exactly
 //! the changes at the covered revisions is checked by the search, through `Step::Watch`.
-//!
-//! *Progress* is a revision up to which the store says that it has delivered everything. To *compile* a call
-//! is to turn its argument and result into `steps`, the checks that the search for a linearization runs. An
-//! `Origin` identifies a call in a report, and `report` records a violation that needs no search. An `Entry`
-//! is what is known about a key, such as its value and version.
 
 use super::values::{Parsed, invalid};
 use super::{Call, Compiler};
@@ -43,7 +38,6 @@ impl Compiler<'_> {
         // The revision at which the client started the watch, if it named one.
         let from = call.argument.positive("from")?;
         let progress = call.result.natural("progress")?;
-        // Each event is given by its *code*, the integer that stands for it in the history.
         let codes = call.result.list("events")?.unwrap_or_default();
         let mut events = codes.iter().map(|&code| self.event(code)).collect::<Parsed<Vec<_>>>()?;
         let origin = Origin::Call(call.row.number);
@@ -94,7 +88,6 @@ impl Compiler<'_> {
             // Progress may be less than `from`, but the watch need not deliver anything before `from`.
             stream.next = Some(end.max(from.unwrap_or(0)));
             let response = WatchResponse { keys, revisions: start..end, events };
-            // `Reached` checks that the store has got to this revision when the call takes effect.
             call.steps = vec![Step::Reached(stream.delivered), Step::Watch(Box::new(response))];
         }
         // The argument's field `stream` names the watch. Without it, each response is a watch of its own.
@@ -109,7 +102,6 @@ impl Compiler<'_> {
         let mut fields = self.values.fields("an event", code)?;
         let key = self.keys.number(fields.take("key"))?;
         let Some(revision) = fields.natural("version")? else { return invalid("an event lacks its version") };
-        // `previous` is the key's entry before the change, and `entry` the one after it.
         let previous = self.take_previous(&mut fields)?;
         let mut entry = self.take_entry(&mut fields)?;
         if entry != Entry::ABSENT {

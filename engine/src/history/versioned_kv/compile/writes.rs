@@ -8,33 +8,8 @@
 //! txn(if C, then A, else B), pending    Either([Guard(C, true), A], [Guard(C, false), B])
 //! ```
 //!
-//! A *pending* call is one whose outcome is unknown, and which the search may leave out. A pending write is
-//! compiled as if it had succeeded, since a refused one equals one that never ran. Only a transaction whose
-//! `else` writes needs both branches.
-//!
-//! To *take* a field is to remove it from the call's argument or result, so that any field which is left over
-//! can be reported.
-//!
-//! Steps run in order, and a call is possible in a state only if all its checks pass:
-//!
-//! ```text
-//! Guard(C, true)     all comparisons in C are true; with `false`, at least one is false
-//! Read(x, entry)     x has this entry: it is ABSENT, is PRESENT, or has given fields
-//! Absent(span)       none of these keys exists; a *span* is a range of key numbers
-//! Reached(r)         the store's revision is at least r
-//! Either(A, B)       the steps A run, or the steps B
-//! Put, Delete        change the store
-//! ```
-//!
-//! A version is either a *tag*, which is opaque like an ETag, or a *revision*, a counter of the whole store.
-//! A *lease* deletes the keys that are attached to it when it ends. The steps address a lease like a key. A
-//! *code* is an integer that stands for a value, and `UNKNOWN` means that none was recorded.
-//!
-//! A `Call` has the fields that are not yet taken, and collects the `steps`. It `is_nested` if it is part of
-//! a transaction. Its `result` is empty if it is pending, so a missing `succeeded` counts as true.
-//!
-//! A malformed call is an error (`invalid`). A well-formed result that no store could return is a violation
-//! instead, which `report` records as `Inconsistent`.
+//! A pending write has an empty result, and is compiled as if it had succeeded, since a refused one equals
+//! one that never ran. Only a transaction whose `else` writes needs both branches.
 
 use super::values::{Parsed, invalid};
 use super::{Call, Compiler};
@@ -81,8 +56,7 @@ impl<'a> Compiler<'a> {
         }
         let lifetime = match lease {
             Some(lease) => {
-                // Note that the key may be deleted with this lease. The numbers of the leases begin at
-                // `key_count + 1`, after the keys and one cell for the compacted revision.
+                // Note that the key may be deleted with this lease.
                 self.schema.leased[(lease - self.schema.key_count - 1) as usize].push(key);
                 call.steps.push(Step::Read(lease, Entry::PRESENT));
                 Lifetime::Lease(lease)
@@ -117,9 +91,8 @@ impl<'a> Compiler<'a> {
         if !succeeded && count.replace(0).is_some_and(|count| count > 0) {
             self.report(call.conflict(Kind::Inconsistent));
         }
-        // A *selection* is a list of keys, a prefix, or bounds. The last two may also delete keys that the
-        // history never names, which `deletes_ranges` notes. `check_count` adds a step that checks how many
-        // of the selected keys exist before the deletion.
+        // A prefix or bounds may also delete keys that the history never names, which `deletes_ranges` notes.
+        // The count is that of the selected keys before the deletion.
         if let Some(spans) = self.keys.take_selection(&mut call.argument)? {
             self.deletes_ranges |= !call.names_its_keys;
             if let Some(count) = count {
@@ -187,7 +160,6 @@ impl<'a> Compiler<'a> {
         Ok(())
     }
 
-    /// Compiles `txn`.
     pub(super) fn transaction(&mut self, call: &mut Call<'a>) -> Parsed<()> {
         let codes = call.argument.list("if")?.unwrap_or_default();
         let comparisons = codes.iter().map(|&code| self.comparison(code)).collect::<Parsed<Vec<_>>>()?;
@@ -259,8 +231,7 @@ impl<'a> Compiler<'a> {
         // `value`. So `value` is tried last, and `{"value": nil, "version": 7}` compares the version.
         for field in [Field::Exists, Field::Version, Field::Created, Field::Writes, Field::Value] {
             let Some(operand) = self.take_field(&mut fields, field)? else { continue };
-            // The fields after `Version` in the enum are `Created`, the revision that created the key, and
-            // `Writes`, its number of writes. Both are numbers.
+            // The fields after `Version` are numbers.
             let is_number =
                 field > Field::Version || (field == Field::Version && self.versions.are_revisions());
             if matches!(relation, Relation::Less | Relation::Greater) && !is_number {

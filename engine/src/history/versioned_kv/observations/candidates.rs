@@ -13,7 +13,7 @@ use crate::history::versioned_kv::operation::{
 
 impl Observations<'_> {
     /// Returns the revisions in `first..=last` that are worth trying: the mentioned ones, and the least of
-    /// each run of others. If 5 and 9 are mentioned, those from 3 to 9 are 3, 5, 6 and 9.
+    /// each interval between them. If 5 and 9 are mentioned, those from 3 to 9 are 3, 5, 6 and 9.
     pub fn list_candidates(&self, first: i64, last: i64) -> Vec<i64> {
         let later = &self.mentions[self.mentions.partition_point(|&number| number < first)..];
         let mut candidates = vec![first];
@@ -78,7 +78,6 @@ impl Observations<'_> {
         starts
     }
 
-    /// Fills `mentions`.
     pub(super) fn index_mentions(&mut self, operations: &[&Operation]) {
         let mut mentions: Vec<i64> =
             self.revisions.iter().map(|revision| revision.number).chain([0]).collect();
@@ -89,15 +88,14 @@ impl Observations<'_> {
                 Step::Read(_, entry) => mentions.extend(numbers(*entry)),
                 Step::Guard(comparisons, _) => {
                     let on_revisions = comparisons.iter().filter(|comparison| {
-                        // The revision up to which old versions were discarded (compacted) is stored as the
-                        // value of a special key. No other value can be compared with `<`.
+                        // The compacted revision is the value of its cell. No other value can be compared
+                        // with `<`.
                         let is_compaction =
                             comparison.field == Field::Value && comparison.relation == Relation::Less;
                         is_compaction || matches!(comparison.field, Field::Version | Field::Created)
                     });
                     mentions.extend(on_revisions.map(|comparison| comparison.operand));
                 }
-                // These steps check that the store's revision is at least `at`, or that it is less.
                 Step::Reached(at) | Step::NotReached(at) => mentions.push(*at),
                 Step::Watch(response) => {
                     mentions.push(response.revisions.start);

@@ -11,8 +11,7 @@
 //! watch(x), revisions 5 to 9       a change of x at these revisions must be one of its events
 //! ```
 //!
-//! A store has either *revisions*, a store-wide counter that each change raises, or *tags*, opaque versions
-//! such as ETags. The rows above are in `usages`, `revisions`, `index_tags` and `watches`, in that order.
+//! The four lines of the table are in `usages`, `revisions`, `index_tags` and `watches`, in that order.
 //! `candidates` lists the revisions that are worth trying where no result shows one.
 
 mod candidates;
@@ -33,7 +32,7 @@ use crate::util::hashing::{FastMap, FastSet};
 /// The indexes for one list of operations. Those of revisions are empty if the store has none.
 #[derive(Default)]
 pub struct Observations<'a> {
-    /// By key, field (the value or the version) and code (the integer that stands for its content).
+    /// By key, field (the value or the version) and the code of its content.
     usages: FastMap<(Key, Field, i64), Usage>,
     /// The fields to which some write gives an unknown code.
     unknown_writes: FastSet<(Key, Field)>,
@@ -83,7 +82,7 @@ impl<'a> Observations<'a> {
         self.watches.find(revision, condition)
     }
 
-    /// Fills `tags`. Fails if a tag of a key is shown with two values.
+    /// Fails if a tag of a key is shown with two values.
     fn index_tags(&mut self, operations: &[&Operation]) -> Result<(), Conflict> {
         for operation in operations {
             for step in &operation.steps {

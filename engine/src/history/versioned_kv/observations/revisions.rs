@@ -1,10 +1,7 @@
-//! Collects what the results show about each *revision*, a value of the store-wide counter of changes.
+//! Collects what the results show about each store revision.
 //!
 //! `get(x) -> value 1, version 7` shows a *change*: revision 7 set x to 1. A put that returned revision 7
 //! shows that it made that revision, so no other put can have.
-//!
-//! An `Entry` has the fields of one key. Those that were not recorded are `UNKNOWN`, the greatest integer. An
-//! `Origin` names an operation in a report, and a `Conflict` is the reason for a violation.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -56,7 +53,7 @@ impl<'a> Observations<'a> {
             // A transaction may put x = 1, read x, and put x = 2, all in its own revision. That read does not
             // show what the revision finally wrote. So only versions below `end` count, where `end` is the
             // revision of the transaction. Without such a revision, only the reads before the first write are
-            // used, and `end` excludes only an `UNKNOWN` version.
+            // used, and `end` excludes only an `UNKNOWN` version, which is the greatest integer.
             let (steps, end) = match operation.revision {
                 Some(revision) if !operation.is_read_only() => (&operation.steps[..], revision),
                 _ => (leading_reads(operation), UNKNOWN),

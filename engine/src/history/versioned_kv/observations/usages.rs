@@ -1,8 +1,7 @@
 //! Finds out which values and versions of a key some operation needs, and how often they are written.
 //!
 //! If `get(x) -> 1` has not run yet, and only one write gives x that value, then the search must not
-//! overwrite it. A value or a version is given by its *code*, an integer, which is `UNKNOWN` if it was not
-//! recorded. An operation is given by its index, in order of invocation.
+//! overwrite it.
 
 use super::{Observations, leading_reads};
 use crate::history::versioned_kv::operation::{

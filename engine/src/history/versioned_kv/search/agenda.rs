@@ -1,15 +1,14 @@
-//! Lists the *open* operations: those that real time allows the search to linearize next.
+//! Lists the open operations: those that real time allows the search to linearize next.
 //!
 //! ```text
 //! A from 1 to 4     B from 2 to 9     C from 5 to 6
 //! ```
 //!
-//! At first the earliest return, the *deadline*, is 4. A and B begin before it, so they are open, but C must
-//! follow A. Once A is removed, the deadline is 6, and B and C are open.
+//! At first the deadline is 4. A and B begin before it, so they are open, but C must follow A. Once A is
+//! removed, the deadline is 6, and B and C are open.
 //!
 //! The remaining operations form a doubly linked list, so that backtracking can put one back in constant
-//! time. Pending operations, which never returned, are not in it. `is_done` says for each operation whether
-//! it has been linearized.
+//! time. Pending operations are not in it.
 
 use crate::history::versioned_kv::operation::{Moment, Operation};
 use crate::history::versioned_kv::ties::{Edge, Predecessors};
@@ -20,8 +19,6 @@ pub struct Agenda<'a> {
     /// The links, by the index of an operation. The list is circular, and the extra last item is its head.
     next: Vec<u32>,
     previous: Vec<u32>,
-    /// What each operation must follow although their intervals overlap, such as an earlier call of its
-    /// process.
     predecessors: Predecessors,
 }
 
@@ -55,7 +52,6 @@ impl<'a> Agenda<'a> {
         (self.next[previous as usize], self.previous[next as usize]) = (index as u32, index as u32);
     }
 
-    /// Returns whether all predecessors of an operation are done.
     pub fn is_ready(&self, index: usize, is_done: &[bool]) -> bool {
         self.predecessors.blockers(is_done)(index).is_none()
     }
@@ -69,7 +65,6 @@ impl<'a> Agenda<'a> {
     /// still.
     pub fn list_open(&self, is_done: &[bool], open: &mut Vec<usize>) -> Option<Moment> {
         open.clear();
-        // A *blocker* of an operation is a predecessor that is not done.
         let mut find_blocker = self.predecessors.blockers(is_done);
         let mut index = self.next[self.operations.len()] as usize;
         // `get` gives `None` for the head of the list. Every operation in the list has returned.

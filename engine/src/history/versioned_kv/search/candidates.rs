@@ -1,13 +1,11 @@
-//! Chooses the operation that the search appends to its order next. The *candidates* are tried in this order:
+//! Chooses the operation that the search appends to its order next. The candidates are tried in this order:
 //!
 //! 1. The open calls, by the revision that they returned, and then by the time of their return. If all writes
 //!    have revisions, only one can be next, so the search never backtracks.
-//! 2. The open *expiries*, which end the time to live of a key or of a *lease* (a timer for several keys).
+//! 2. The open expiries.
 //! 3. The pending operations, newest first.
 //!
-//! The *deadline* is the earliest return of the remaining operations. The one that returns then is *due*, and
-//! those that begin before then are *open*. The *focus* is the keys and leases that cause the current
-//! conflicts. Candidates that use none of them are skipped, unless the focus is `None`.
+//! Candidates that use no cell of the focus are skipped, unless they are urgent.
 
 use super::{Search, SearchResult};
 use crate::history::versioned_kv::operation::{Lifetime, Moment, Operation, Origin, Span, Step, span_of};

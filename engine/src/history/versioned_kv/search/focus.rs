@@ -2,32 +2,18 @@
 //! witness.
 //!
 //! Suppose that the search is stuck because `get(x) -> 1` finds the value 2. Trying other orders of the
-//! writes to y and z cannot help, and there may be exponentially many. So a *focused* search tries an
-//! alternative only if it uses a key of the *focus*, here x. As in conflict-directed backjumping, it thus
+//! writes to y and z cannot help, and there may be exponentially many. So a focused search tries an
+//! alternative only if it uses a key of the focus, here x. As in conflict-directed backjumping, it thus
 //! returns straight to the cause of the dead end. This is a heuristic: once it has skipped an alternative,
 //! the search cannot prove a violation.
 //!
-//! In each state, the search first tries the *urgent* operations, defined below. If they lead nowhere, it
-//! calls `find_focus`, and tries the other operations for which `is_in_focus` holds. If those fail too, the
-//! state is a *dead end*, and `record_dead_end` adds its focus to `dead_end_cells`. So the earlier states, to
-//! which the search backtracks, can focus on the same keys. The search clears that list whenever its order
-//! has more completed operations than ever before.
+//! In each state, the search first tries the *urgent* operations: all open calls if the store has revisions,
+//! and otherwise the one that is due. If they lead nowhere, it calls `find_focus`, and tries the other
+//! operations for which `is_in_focus` holds. If those fail too, the state is a dead end, and
+//! `record_dead_end` adds its focus to `dead_end_cells`. So the earlier states, to which the search
+//! backtracks, can focus on the same keys.
 //!
-//! Terms:
-//!
-//! * A *cell* is a key or a lease, and a *span* is a range of cells.
-//! * A *conflict* is the reason why an operation's result is impossible in the store's current state. The
-//!   *witness* of a violation shows the conflicts at the end of the longest order.
-//! * A *revision* is a store-wide counter that each change raises. Only some stores return it.
-//! * The *deadline* is the earliest return of the operations that are not in the order yet. The operation
-//!   that returns then is *due*, and those that begin before then are *open*.
-//! * The slice `open` has their indexes. Its first `call_count` entries are the clients' calls, and any
-//!   expiry that is due, sorted by revision and then by return. The rest are expiries of keys and leases that
-//!   can wait.
-//! * With revisions, the first `call_count` operations are *urgent*. Without revisions, only the one that is
-//!   due is urgent, and it is `open[0]`.
-//! * An operation may be able to run in several ways, such as the branches of a transaction that timed out.
-//!   `store.choices` selects the way in which the next operation runs; its default is the first way.
+//! `open` and `call_count` are as `sort_open` leaves them.
 
 use std::mem::take;
 
@@ -37,7 +23,7 @@ use crate::history::versioned_kv::operation::{Moment, Span, contains, span_of};
 use crate::history::versioned_kv::store::Choices;
 
 /// The limit on the length of `dead_end_cells`. Without it, long backtracking would collect every key, and
-/// make each step slow. The first entries are kept, since they are closest to the cause.
+/// make each iteration slow. The first entries are kept, since they are closest to the cause.
 const MAX_DEAD_END_CELLS: usize = 64;
 
 impl Search<'_> {
@@ -52,8 +38,7 @@ impl Search<'_> {
     }
 
     /// Returns the conflicts of these operations, the most relevant first. That is the conflict of the
-    /// operation that is due, unless that operation is *out of turn*: it may be correct, and only waits for
-    /// the store to reach its revision.
+    /// operation that is due, unless it `is_out_of_turn`.
     pub(super) fn list_conflicts(&mut self, open: &[usize], deadline: Moment) -> Vec<Conflict> {
         let mut conflicts = Vec::new();
         for &index in open {
@@ -82,8 +67,8 @@ impl Search<'_> {
     /// succeeded, but finds y = 4. The get puts x into the focus. The transaction uses x, so its obstacle y
     /// is added too. A write of y is then worth trying, but a write of z is not.
     ///
-    /// Returns `None`, which allows every alternative, if the search is not focused or the store is at a
-    /// *gap*. At a gap, no result shows which write made the next revision, so a write of any key may help.
+    /// Returns `None` if the search is not focused, or if the store is at a gap, where a write of any key may
+    /// help.
     pub(super) fn find_focus(&mut self, open: &[usize], call_count: usize) -> Option<Vec<Span>> {
         if !matches!(self.strategy, Strategy::Focused(_)) || self.store.is_at_gap() {
             return None;
@@ -139,7 +124,7 @@ impl Search<'_> {
     }
 
     /// Returns whether an operation may use one of these cells. An operation on a lease may delete the keys
-    /// of that lease, so it uses those keys too. For a cell that is no lease, `leased_keys` is empty.
+    /// of that lease, so it uses those keys too.
     pub(super) fn touches(&self, index: usize, spans: &[Span]) -> bool {
         let mut is_touched = false;
         self.operation(index).visit_keys(&mut |own| {
@@ -160,7 +145,6 @@ impl Search<'_> {
     }
 }
 
-/// Adds the spans that are not in the list yet.
 fn add_spans(spans: &mut Vec<Span>, more: &[Span]) {
     for span in more {
         if !spans.contains(span) {

@@ -7,17 +7,25 @@
 //! C: get(x) -> 1   from 6 to 7
 //! ```
 //!
-//! The search builds an order by running one operation after another on a `Store`. The earliest return of the
-//! remaining operations is the *deadline*, which at first is A's. The operation that returns then is *due*,
-//! and those that begin before then are *open*: here A and B. The search tries A and then B. C cannot follow,
-//! since it needs the value 1. So the search backtracks, and finds the order B, A, C.
+//! The search builds an order by running one operation after another on a `Store`. It tries A and then B. C
+//! cannot follow, since it needs the value 1. So the search backtracks, and finds the order B, A, C. A read
+//! is linearized as soon as it is possible, which never rules out an order.
 //!
-//! `agenda` lists the open operations. A read among them is linearized as soon as it is possible, which never
-//! rules out an order. `candidates` tries the others, and `pending` those that never returned. `visited` is
-//! the cache, and `focus` and `repair` implement two of the strategies.
+//! * `agenda`: lists the open operations.
+//! * `candidates`: tries them in turn; `pending` tries those that never returned.
+//! * `visited`: the cache.
+//! * `focus`, `repair`: two of the strategies.
 //!
-//! Operations are identified by their index, in order of invocation. A *conflict* is the reason why an
-//! operation's result is impossible in the current state.
+//! Terms:
+//!
+//! * The *deadline* is the earliest return of the operations that are not in the order yet, at first A's. The
+//!   operation that returns then is *due*. The completed ones that begin before then are *open*: here A and
+//!   B.
+//! * Pending operations with equal steps form a *class*, and are interchangeable.
+//! * The *focus* is the cells that cause the current conflicts. A focus of `None` allows every candidate.
+//! * If revisions are consecutive, a *gap* is one that some write must make, while no result shows which.
+//!
+//! Operations are identified by their index, in order of invocation.
 //!
 //! An operation may be able to run in several ways, such as the branches of a pending transaction.
 //! `store.choices` selects the way for the next `store.apply`, and its default is the first way. `backtrack`
@@ -69,8 +77,8 @@ pub enum Verdict {
 
 /// Returns the verdict, and the conflicts at the end of the longest valid order, the most relevant first.
 ///
-/// `patience` limits the steps that do not lead to a longer order. `edges` are pairs of operations that the
-/// order must have in that order. If there are any, `Violated` means only that no such order exists.
+/// `patience` limits the units of work that do not lead to a longer order. `edges` are pairs of operations
+/// that the order must have in that order. If there are any, `Violated` means only that no such order exists.
 pub fn search(
     problem: &Problem,
     edges: &[Edge],
@@ -112,8 +120,7 @@ struct Search<'a> {
     strategy: Strategy,
     store: Store<'a>,
     agenda: Agenda<'a>,
-    /// The index and class of each pending operation. Those with equal steps have the same *class*, and are
-    /// interchangeable.
+    /// The index and class of each pending operation.
     pending: Vec<(usize, u32)>,
     /// The leases that a pending operation may create.
     pending_grants: Vec<Key>,
@@ -135,9 +142,9 @@ struct Search<'a> {
     dead_end_cells: Vec<Span>,
     /// Whether the strategy has left out a candidate, so that finding no order proves nothing.
     has_skipped: bool,
-    /// The greatest `done_count` so far. Whenever it grows, `step_limit` is set to `patience` further steps.
+    /// The greatest `done_count` so far. Whenever it grows, `step_limit` is set to `patience` beyond `steps`.
     longest: usize,
-    /// The work so far. It is unrelated to the `Step`s of an operation.
+    /// The units of work so far, which are unrelated to the `Step`s of an operation.
     steps: u64,
     step_limit: u64,
     patience: u64,
@@ -194,7 +201,7 @@ impl<'a> Search<'a> {
         self.problem.operations[index]
     }
 
-    /// Counts steps, and fails if the budget or the patience has run out.
+    /// Counts units of work, and fails if the budget or the patience has run out.
     fn tick(&mut self, steps: u64) -> SearchResult<()> {
         self.steps += steps;
         self.budget.tick(4 * steps)?;
@@ -318,7 +325,6 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Undoes the last operation of the order.
     fn pop(&mut self) -> Option<Frame> {
         let frame = self.order.pop()?;
         let index = frame.operation;

@@ -1,8 +1,6 @@
-//! Tries the *pending* operations as the next of the search's order. They never returned, so each may take
-//! effect at any time after its invocation, or never.
+//! Tries the pending operations as the next of the search's order.
 //!
-//! Ten pending `put(x, 1)` are interchangeable: they have equal steps, and form one *class*. So only one of
-//! them is tried at each point.
+//! Ten pending `put(x, 1)` form one class, so only one of them is tried at each point.
 
 use std::ops::Range;
 
@@ -35,7 +33,7 @@ impl Search<'_> {
             self.store.choices = Choices::default();
             return Ok(false);
         }
-        // Scanning an operation is cheaper than running it, so it counts as a fraction of a step.
+        // Scanning an operation is cheaper than running it, so it counts as a fraction of a unit of work.
         self.tick(1 + width as u64 / 8)?;
         let stamp = self.steps;
         for age in 0..width {
@@ -75,10 +73,8 @@ impl Search<'_> {
         !is_used && self.agenda.is_ready(index, &self.store.is_done)
     }
 
-    /// Returns the operations of which at most one may take effect, including this one.
-    ///
-    /// One pending call may become several adjacent operations. For example, a grant that returned no id has
-    /// one for each lease that it may have created.
+    /// Returns the adjacent operations of which at most one may take effect (`Operation::excludes`),
+    /// including this one.
     fn list_alternatives(&self, index: usize) -> Range<usize> {
         let (before, after) = (&self.problem.operations[..index], &self.problem.operations[index + 1..]);
         let excludes = |other: &&&Operation| self.operation(index).excludes(other);

@@ -1,10 +1,9 @@
 //! A local search for the operations that made the revisions which no result accounts for.
 //!
 //! Suppose that each change raises the store's revision by exactly 1, and that two writes returned the
-//! revisions 5 and 7. Revision 6 is then a *gap*, and needs a *filler*: a pending write (one that timed out)
-//! or an expiry. If a put of x and a put of y are both pending, either fits. A wrong choice shows only when x
-//! or y is used again, often many gaps later, and backtracking would try all combinations for the gaps in
-//! between.
+//! revisions 5 and 7. Revision 6 is then a gap, and needs a *filler*: a pending write or an expiry. If a put
+//! of x and a put of y are both pending, either fits. A wrong choice shows only when x or y is used again,
+//! often many gaps later, and backtracking would try all combinations for the gaps in between.
 //!
 //! So this search does not backtrack. It runs forward, and fills each gap with the filler that it prefers.
 //! When it is stuck on a key, it changes its preference for one filler of that key, undoes the order up to
@@ -18,19 +17,6 @@
 //! repair       the put of x is wanted for 6..8; the order is undone back to revision 5
 //! second run   write (5), put x (6), write (7), read x
 //! ```
-//!
-//! Terms:
-//!
-//! * Operations are identified by their index. `self.order` is the linearization so far, with a *frame* for
-//!   each operation. `try_operation` appends an operation if it is possible, and `pop` undoes the last one.
-//!   `store.is_done` says whether an operation is in the order.
-//! * The *deadline* is the earliest return of the operations that are not in the order yet. Those that begin
-//!   before it are *open*, except for the pending ones, which are listed in `self.pending`.
-//! * A *cell* is a key or a lease, and a *span* is a range of cells. An operation *touches* the cells that it
-//!   may read or change.
-//! * A *conflict* is the reason why an operation, its `subject`, is impossible in the current state. It is
-//!   *out of turn* if the subject may be correct, and only waits for the store to reach its revision.
-//! * `tick` counts steps of work, and fails once too many have been taken.
 
 use std::ops::Range;
 
@@ -59,12 +45,9 @@ impl Search<'_> {
         let (mut open, mut preferences) = (Vec::new(), Preferences::default());
         while let Some(deadline) = self.agenda.list_open(&self.store.is_done, &mut open) {
             self.tick(1)?;
-            // A read changes nothing, so running it as soon as it is possible rules out no order.
             if self.linearize_reads(&open) {
                 continue;
             }
-            // Of the operations that real time allows next, the calls come first, and then the expiries that
-            // can wait.
             let call_count = self.sort_open(&mut open, deadline);
             let (mut calls, mut fillers) = (open[..call_count].to_vec(), open[call_count..].to_vec());
             // The calls are sorted by the revision that they returned, and those without one come last.
@@ -76,7 +59,7 @@ impl Search<'_> {
                 continue;
             }
             let conflicts = self.list_conflicts(&calls, deadline);
-            // The first `count` pending operations begin before the deadline. The newest are tried first.
+            // The newest are tried first.
             let count = self.count_pending(deadline);
             fillers.extend(self.pending[..count].iter().rev().take(width).map(|&(index, _)| index));
             // A filler that changes a key makes a revision, so it must not run while a call needs the current
@@ -86,7 +69,6 @@ impl Search<'_> {
                 continue;
             }
             let wrong_keys = self.find_wrong_keys(&calls, &conflicts);
-            // The report shows the conflicts of the furthest point that the search has reached.
             if self.is_deepest() {
                 self.conflicts = conflicts;
             }
@@ -206,7 +188,7 @@ impl Search<'_> {
             self.rewind_for(filler, preference.changes.div_ceil(2));
             preference.wanted = self.store.revision() + 1..end;
         }
-        // Undoing an operation is cheaper than running it, so it counts as a fraction of a step.
+        // Undoing an operation is cheaper than running it, so it counts as a fraction of a unit of work.
         self.tick((length - self.order.len()) as u64 / 8).map(|()| true)
     }
 

@@ -1,8 +1,7 @@
 //! The cache of configurations that the search for a linearization need not enter again.
 //!
-//! A *configuration* is the state of the store, the completed operations that have been linearized, and the
-//! *pending* ones (those that timed out) that have been used. The first two are given as one 128-bit hash,
-//! the *fingerprint*.
+//! A configuration is the state of the store, the completed operations that have been linearized, and the
+//! pending ones that have been used. The first two are given as one 128-bit fingerprint.
 //!
 //! A pending operation never has to run, so having it left is never a disadvantage. Suppose that the search
 //! has failed from some fingerprint with only P used. Then it would also fail from the same fingerprint with
@@ -19,8 +18,7 @@ pub type UsedPending = u32;
 
 struct Node {
     parent: UsedPending,
-    /// The class of the operation that it adds. Operations of one class have the same effect, so they are
-    /// interchangeable.
+    /// The class of the operation that it adds.
     class: u32,
 }
 

@@ -11,36 +11,14 @@
 //! The store also knows the results of the operations that have not run yet (`Observations`). So it already
 //! refuses `put(x, 2)` if a later `get(x) -> 1` could then never succeed.
 //!
-//! Its state is the *cells*, one for each key or lease, and the *revision*, a store-wide counter of changes
-//! that `revisions` advances. A field of a cell may be unknown until a result shows it; `unknowns` handles
-//! those. An operation may then be able to run in several ways, and `choices` selects one. In a store without
-//! revisions, a key's version is a *tag*, an opaque value such as an ETag.
+//! Its state is the cells and the store revision.
 //!
-//! Terms:
+//! * `revisions`: advances the revision, and checks what results show about it.
+//! * `unknowns`: handles the fields of a cell that no result has shown yet.
 //!
-//! * An operation is a list of *steps*. Each checks a recorded result, as `Read` and `Guard` do, or makes a
-//!   change, as `Put` does. A *span* is a range of cells, and `Key` is the number of any cell.
-//! * A cell's *entry* has five fields: `Exists` (1 or 0), `Value`, `Version`, `Created` (the revision that
-//!   created the key) and `Writes` (their number since then). Each is an integer *code*, or `UNKNOWN`.
-//! * A cell also has *constraints*, the comparisons that its unknown fields must satisfy; a *writer*, the
-//!   `Origin` (a call, an expiry or the initial state) of its entry; and a *lifetime*, which says what will
-//!   delete it: nothing, a lease, or the timer that some call set.
-//! * The *schema* says whether the store starts empty, and whether the history uses `Created` and `Writes`.
-//!   If it does not, those fields stay unknown, so that states do not differ in them.
-//!
-//! The submodules supply these methods:
-//!
-//! ```text
-//! require(comparison)    narrows unknown fields so that the comparison is true, or fails
-//! decide_existence(key)  returns whether the key exists; if that is unknown, it is a choice
-//! check_turn(r)          fails unless r is the current revision, or may be the next
-//! reach(r)               fails unless the store is at r or later, or may rise to r without a write
-//! begin_revision()       picks the revision of a write, before its first change
-//! finish_revision(r)     moves the store to r, and checks what results show about r
-//! ```
-//!
-//! After `apply` and `undo`, the search calls `choices.advance()`, and applies the same operation again until
-//! all combinations of choices have been tried.
+//! With unknown fields, an operation may be able to run in several ways, and `choices` selects one. After
+//! `apply` and `undo`, the search calls `choices.advance()`, and applies the same operation again until all
+//! combinations have been tried.
 
 mod revisions;
 mod unknowns;
@@ -77,7 +55,6 @@ pub struct Mark(cells::Mark, Clock);
 pub struct Store<'a> {
     problem: &'a Problem<'a>,
     cells: &'a mut Cells,
-    /// The current revision.
     clock: Clock,
     /// The revision at which the store started. No initial entry can have a greater version.
     first_revision: i64,
@@ -116,12 +93,10 @@ impl<'a> Store<'a> {
         self.clock = clock;
     }
 
-    /// Returns whether the state differs from that at a mark.
     pub fn has_changed(&self, Mark(cells, clock): Mark) -> bool {
         self.cells.mark().fingerprint != cells.fingerprint || self.clock.revision != clock.revision
     }
 
-    /// Returns a 128-bit hash of the state.
     pub fn fingerprint(&self) -> u128 {
         // The first revision matters only as the limit on the versions of initial entries.
         let limit = if self.problem.schema.starts_empty { 0 } else { self.first_revision };
@@ -137,7 +112,6 @@ impl<'a> Store<'a> {
         (self.running, self.new_revision) = (index, None);
         self.changed.clear();
         let operation = self.operation();
-        // `operation.revision` is the store's revision after the operation, if the result recorded it.
         if let Some(revision) = operation.revision {
             self.check_turn(revision)?;
             if operation.is_read_only() {
@@ -178,7 +152,6 @@ impl<'a> Store<'a> {
         Conflict { field, ..self.conflict(kind).on(key).against(other, cell.entry[field]) }
     }
 
-    /// Executes steps in order, and stops at the first that is impossible.
     fn run(&mut self, steps: &[Step]) -> Outcome {
         for step in steps {
             match *step {
@@ -189,7 +162,6 @@ impl<'a> Store<'a> {
                 Step::Count { ref spans, ref allowed, only_named_keys } => {
                     self.count(spans, allowed, only_named_keys)?
                 }
-                // The flag says whether the call reported its condition as true.
                 Step::Guard(ref comparisons, true) => {
                     comparisons
                         .iter()
@@ -202,22 +174,18 @@ impl<'a> Store<'a> {
                 }
                 // Reads of the past and watches are checked when their revisions are made.
                 Step::NotReached(_) | Step::Past(..) | Step::Watch(_) => {}
-                // The call may have run in two ways, like a transaction whose result is unknown.
                 Step::Either(ref first, ref second) => {
                     let branch = if self.choices.choose(2) == 0 { first } else { second };
                     self.run(branch)?;
                 }
                 Step::Put { key, value, tag, lifetime } => self.put(key, value, tag, lifetime)?,
                 Step::Delete(ref span) => self.for_each_occupied(span, Self::delete)?,
-                // Sets the lifetime of an existing key, or of a lease, which this creates if necessary.
                 Step::Schedule(key, lifetime) => {
                     let cell = *self.cells.get(key);
                     self.cells.set(key, Cell { entry: cell.entry.with(Field::Exists, 1), lifetime, ..cell });
                 }
-                // An expiry has no effect if a later call has given the cell another lifetime.
                 Step::Expire(key, lifetime) if self.lifetime(key) == lifetime => self.expire(key)?,
                 Step::Expire(..) => {}
-                // One extra cell holds, as its value, the revision up to which the store is compacted.
                 Step::Compact(key, revision) => {
                     self.replace(key, Entry::PRESENT.with(Field::Value, revision))
                 }
@@ -235,10 +203,7 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
-    /// Checks that the number of existing keys in `spans` is in `allowed`.
-    ///
-    /// With `only_named_keys`, the call listed its keys, so each has a cell. Otherwise it selected them by a
-    /// prefix or by bounds, and also counted any initial keys that the history never names.
+    /// Checks a `Step::Count`.
     fn count(&mut self, spans: &[Span], allowed: &Range<i64>, only_named_keys: bool) -> Outcome {
         let mut count = 0;
         for mut rest in spans.iter().cloned() {
@@ -306,8 +271,7 @@ impl<'a> Store<'a> {
             entry[Field::Writes] = if schema.has_writes { 1 } else { UNKNOWN };
         }
         // A reusable tag may repeat, but a write that changes the value must change the tag too. If the new
-        // tag was not recorded, that becomes a constraint. `ANONYMOUS` stands for any value that occurs only
-        // once in the history, so it differs even from another `ANONYMOUS`.
+        // tag was not recorded, that becomes a constraint. `ANONYMOUS` differs even from another `ANONYMOUS`.
         let old_value = old.entry[Field::Value];
         let changes_value =
             old_value != UNKNOWN && value != UNKNOWN && (old_value != value || value == ANONYMOUS);
@@ -326,7 +290,6 @@ impl<'a> Store<'a> {
                 });
             }
         }
-        // A cell stores its list of constraints as an index.
         let constraints = self.cells.number_constraints(constraints);
         self.cells.set(key, Cell { entry, lifetime, constraints, writer: self.operation().origin });
         // If each tag stands for one value, the tag may determine a value that was not recorded.
@@ -385,9 +348,8 @@ impl<'a> Store<'a> {
     /// has not run yet. Once x is overwritten, that read is impossible, so the search can backtrack at once.
     /// With two writes of 1, the other one may yet restore the value, and nothing is concluded.
     ///
-    /// `usage` counts the writes of a value or version, and names the last-invoked operation that needs it.
-    /// There is none if no operation needs it, or if some write of the key leaves that field unknown. If the
-    /// reader is the running operation, as in a compare-and-set, it has already had its chance to read.
+    /// If the reader is the running operation, as in a compare-and-set, it has already had its chance to
+    /// read.
     fn check_not_needed(&self, key: Key) -> Outcome {
         let Cell { entry, writer, .. } = *self.cells.get(key);
         for field in [Field::Value, Field::Version] {

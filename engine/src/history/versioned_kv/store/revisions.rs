@@ -1,8 +1,6 @@
-//! Advances the store's *revision*, the store-wide counter that each change raises, and checks each revision
-//! at the moment when it is made.
+//! Advances the store revision, and checks each revision at the moment when it is made.
 //!
-//! Results *show* things about revisions, and `Observations` has them indexed. Suppose that the store is at
-//! revision 4, and that a watch shows x changing to 1 at revision 5:
+//! Suppose that the store is at revision 4, and that a watch shows x changing to 1 at revision 5:
 //!
 //! ```text
 //! put(y, 1) makes revision 5    conflict: x did not change
@@ -10,23 +8,12 @@
 //! put(x, 1) makes revision 5    accepted; the reads of revision 5 are checked now
 //! ```
 //!
-//! Since watches and reads of the past are checked at that moment, the store never keeps old versions.
+//! Since watches and past reads (`Step::Past`) are checked at that moment, the store never keeps old
+//! versions.
 //!
 //! With `Versions::Consecutive`, each change adds exactly 1. With `Versions::Revisions`, the store may also
 //! skip revisions or rise by itself, but it must pass through every revision that a result shows. A write
 //! calls `begin_revision` before its first change, and `finish_revision` after its last.
-//!
-//! The search for a linearization tries one operation at a time on the `Store`, the *running* operation. If a
-//! check fails, the method returns a `Conflict`, and the search undoes the operation and tries another.
-//! Terms:
-//!
-//! * An `Origin` identifies an operation in such a conflict, or the initial state. The conflict's `subject`
-//!   is the operation whose result is impossible, and `against` adds the operation that it contradicts.
-//! * An *entry* is the value and the version of a key. `read` fails unless a key has a given entry. An
-//!   `Event` is a change of a key that a result shows, with the entries before (`previous`) and after it.
-//! * A shown revision `has_known_writer` if the result of a write says that this write made it. `shown_by` is
-//!   then that write.
-//! * A *past read* asks for the state at a given revision, as in "get x at revision 5".
 
 use std::ops::Range;
 
@@ -57,7 +44,7 @@ impl<'a> Store<'a> {
 
     /// Resets the store to its initial state, at this revision.
     pub fn start(&mut self, revision: i64) -> Outcome {
-        // The cells hold the entries, and the default mark is the point before their first change.
+        // The default mark is the point before the first change.
         self.cells.undo(cells::Mark::default());
         let next = self.problem.observations.revisions.partition_point(|shown| shown.number <= revision);
         (self.first_revision, self.clock) = (revision, Clock { revision, next, ..Clock::START });
@@ -76,8 +63,8 @@ impl<'a> Store<'a> {
         }
     }
 
-    /// Returns whether the next revision is a *gap*: some write must make it, but no result shows which, or
-    /// of which key.
+    /// Returns whether the next revision is a gap: some write must make it, but no result shows which, or of
+    /// which key.
     pub fn is_at_gap(&self) -> bool {
         let shown = self.shown(self.clock.revision + 1);
         self.problem.versions == Versions::Consecutive
@@ -193,10 +180,6 @@ impl<'a> Store<'a> {
 
     /// Chooses the revision of a write that did not record one. The search tries the other candidates by
     /// running the write again, and `choices` then selects the next one.
-    ///
-    /// The candidates are the revisions that the history mentions, and the least of each run of others, since
-    /// no result can distinguish the revisions of such a run. If 5 and 9 are mentioned, the candidates from 3
-    /// to 9 are 3, 5, 6 and 9.
     fn choose_revision(&mut self) -> i64 {
         let (first, last) = (self.clock.revision + 1, self.max_next_revision());
         if first == last {

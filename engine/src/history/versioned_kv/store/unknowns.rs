@@ -1,5 +1,5 @@
-//! Handles the fields of a key that were not recorded, such as an initial value, or the *tag* (an opaque
-//! version, like an ETag) of a write that timed out.
+//! Handles the fields of a key that were not recorded, such as an initial value, or the tag of a write that
+//! timed out.
 //!
 //! The store does not guess such a field. It stays unknown until a result shows it, and until then the key's
 //! cell collects *constraints*, the comparisons that it must satisfy:
@@ -14,20 +14,7 @@
 //! Some things cannot be left open, such as whether a deleted key existed, if that decides whether the
 //! store's revision rises. Those are `Choices`, and the search tries each alternative.
 //!
-//! The `Store` is the state on which the search for a linearization runs the calls. It has a *cell* for each
-//! key, whose `entry` has these fields. Each holds an integer *code* for its content, or `UNKNOWN`:
-//!
-//! ```text
-//! Exists    1 or 0
-//! Value     the value
-//! Version   a tag, or else a *revision*: the store-wide counter of changes, as of the key's last write
-//! Created   the revision of the write that created the key
-//! Writes    the number of writes since the key was last absent
-//! ```
-//!
-//! While `Exists` is unknown, the other fields and the constraints describe the key in case it exists. A
-//! *conflict* is the error that says why a call is impossible in the current state. `problem` is the history
-//! that is checked, with its options.
+//! While `Exists` is unknown, the other fields and the constraints describe the key in case it exists.
 
 use super::{Outcome, Store};
 use crate::history::reading::pool::NIL;
@@ -39,18 +26,18 @@ use crate::history::versioned_kv::operation::{
 
 /// Enumerates the ways in which an operation can run, by running it again with other choices.
 ///
-/// If a run calls `choose(2)` twice, the successive runs get 0 and 0, 0 and 1, 1 and 0, and 1 and 1. The
-/// caller calls `advance` between them.
+/// If an attempt calls `choose(2)` twice, the successive attempts get 0 and 0, 0 and 1, 1 and 0, and 1 and 1.
+/// The caller calls `advance` between them.
 #[derive(Default)]
 pub struct Choices {
     /// Each choice, with the number of its alternatives.
     made: Vec<(usize, usize)>,
-    /// The number of choices that the current run has made.
+    /// The number of choices that the current attempt has made.
     replayed: usize,
 }
 
 impl Choices {
-    /// Returns which of `count` alternatives the current run takes.
+    /// Returns which of `count` alternatives the current attempt takes.
     pub(super) fn choose(&mut self, count: usize) -> usize {
         if count == 1 {
             return 0;
@@ -114,7 +101,7 @@ impl Store<'_> {
             Field::Version if self.problem.versions.are_revisions() => {
                 (entry.get(Field::Created).unwrap_or(1), self.first_revision)
             }
-            // This cell is no real key. It has the revision up to which old versions were discarded, or -1.
+            // The compacted revision is -1 if nothing was discarded.
             _ if key == self.problem.schema.compaction() => (-1, self.first_revision),
             // A value or a tag can have any code but NIL, which is the least.
             _ => (NIL + 1, i64::MAX),
@@ -170,7 +157,6 @@ impl Store<'_> {
         } else if field != Field::Exists {
             constraints.push(comparison);
         }
-        // A cell holds its list of constraints as a number.
         cell.constraints = self.cells.number_constraints(constraints);
         self.cells.set(key, cell);
         // If the value or the tag has just become known, the two must still agree. Those are the fields up to
@@ -224,15 +210,13 @@ impl Store<'_> {
     /// v                      another           a conflict: the tag was reused
     /// ```
     ///
-    /// `ANONYMOUS` replaces a value that a write without a completion has, and that occurs nowhere else in
-    /// the history. So two such values differ, although they have the same code.
+    /// Two `ANONYMOUS` values differ, although they have the same code.
     pub(super) fn match_tag(&mut self, key: Key) -> Outcome {
         let Cell { entry: Entry([_, value, tag, ..]), writer, .. } = *self.cells.get(key);
         if self.problem.versions != Versions::Tags || tag == UNKNOWN {
             return Ok(());
         }
-        // The value that the tag stands for, and the operation that shows it. `observations` has the pairs
-        // from the history's results, and `cells` has those that `add_tag` has added during the search.
+        // The value that the tag stands for, and the operation that shows it.
         let tagged = self.problem.observations.tags.get(&(key, tag)).or(self.cells.tagged_value(key, tag));
         match (tagged.copied(), value) {
             (None | Some((ANONYMOUS, _)), UNKNOWN) => {}

@@ -32,10 +32,19 @@ use crate::util::hashing::FastMap;
 
 pub enum SolverResult {
     /// Satisfiable, with a topological order of the events.
-    Holds { order: Vec<u32> },
+    Holds {
+        order: Vec<u32>,
+    },
     /// Unsatisfiable. The pairs and fixed edges form an unsatisfiable core.
-    Violated { pairs: Vec<WriteOrder>, fixed_edges: Vec<(u32, u32)> },
-    Stopped { stop: StopReason, conflicts: u64, open_pairs: usize },
+    Violated {
+        pairs: Vec<WriteOrder>,
+        fixed_edges: Vec<(u32, u32)>,
+    },
+    Stopped {
+        stop: StopReason,
+        conflicts: u64,
+        open_pairs: usize,
+    },
 }
 
 /// The meaning of a solver variable.
