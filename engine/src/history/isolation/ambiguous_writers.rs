@@ -35,20 +35,16 @@ struct WriterSearch<'a> {
     variables: Vec<(u32, u32)>,
     /// The variables of each read that has occurred in a cycle.
     read_variables: FastMap<u32, Vec<u32>>,
-    /// The current writer of each ambiguous read.
     chosen_writers: Vec<u32>,
 }
 
-/// A proof that a level is violated under every choice of writers.
 #[derive(Default)]
 pub struct WeakProof {
     /// Cases that cover all choices. Each has the writers that it assumes for some reads, and the cycle that
     /// follows. Empty if the budget ran out or there are too many.
     pub cases: Vec<WriterCase<Vec<CommitEdge>>>,
     pub core: Vec<u32>,
-    /// Whether every transaction of the core is needed.
     pub is_minimal: bool,
-    /// The writers that need no case, because the base order rules them out.
     pub excluded_writers: Vec<ExcludedWriters>,
 }
 
@@ -59,8 +55,6 @@ impl WeakProof {
     }
 }
 
-/// Returns whether the level is violated under every choice of writers.
-///
 /// Prefix consistency is tried before the search. It implies all levels of this module, and is cheaper to
 /// check when it holds.
 pub fn is_violated(
@@ -92,7 +86,6 @@ pub fn is_violated(
         if cycles.is_empty() {
             return Ok(false);
         }
-        // No choice of writers avoids all cycles that have been found.
         if !cycles.iter().all(|steps| search.block_cycle(steps)) || !search.solve() {
             return Ok(true);
         }

@@ -9,8 +9,7 @@
 use super::graph::{Dependency, HUB, RW};
 use super::inference::{Anomaly, AnomalyKind, Inference};
 
-/// Adds rw dependencies from the readers of a version to later writers; both slices are sorted. Reports a
-/// lost update if two transactions are in both.
+/// Both slices are sorted. Reports a lost update if two transactions are in both.
 pub fn add_anti_dependencies(key: u32, readers: &[u32], writers: &[u32], inference: &mut Inference) {
     // An updater read the version and overwrote it; a blind writer only overwrote it.
     let (updaters, blind_writers): (Vec<u32>, Vec<u32>) =

@@ -33,7 +33,6 @@ pub fn variable_of(literal: u32) -> usize {
 pub struct CdclSolver {
     /// The first two literals of each clause are the watched ones.
     clauses: Vec<Vec<u32>>,
-    /// Per literal: the clauses that watch it.
     watches: Vec<Vec<u32>>,
     /// Per variable: the lowest bit of its true literal (0 for true, 1 for false), or `UNASSIGNED`.
     value: Vec<u8>,
@@ -54,7 +53,6 @@ pub struct CdclSolver {
     /// The activity is stored as its bits, which are ordered like a non-negative float. The entries of
     /// assigned variables are not removed, but skipped when they are popped.
     heap: BinaryHeap<(u64, Reverse<(u32, u32)>)>,
-    /// Per variable: the caller's tie-breaker for equal activities.
     rank: Vec<u32>,
     /// Per variable: whether the running `analyze_conflict` has seen it.
     marked: Vec<bool>,
@@ -86,7 +84,7 @@ impl CdclSolver {
         }
     }
 
-    /// Creates a variable. Among variables of equal activity, those of lower rank are decided first.
+    /// Among variables of equal activity, those of lower rank are decided first.
     pub fn new_variable(&mut self, rank: u32) -> u32 {
         let variable = self.value.len() as u32;
         self.watches.extend([Vec::new(), Vec::new()]);
@@ -140,7 +138,7 @@ impl CdclSolver {
         self.trail.push(literal);
     }
 
-    /// Runs unit propagation. Returns the conflicting clause, if any.
+    /// Returns the conflicting clause, if any.
     pub fn propagate(&mut self) -> Option<Vec<u32>> {
         while self.propagated_count < self.trail.len() {
             let falsified = self.trail[self.propagated_count] ^ 1;

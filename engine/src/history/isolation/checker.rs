@@ -53,15 +53,10 @@ impl DependencyChecker {
         Ok(shortest.map(|cycle| Cycle { steps: self.restore_ids(cycle.steps), ..cycle }))
     }
 
-    /// Returns a read that missed a write that it had to see, as a cycle.
-    ///
-    /// `visibility` says which transactions a read must see:
-    ///
-    /// * `EarlierReads` (monotonic atomic view): those that its transaction has already read from.
-    /// * `Direct` (read atomic): all that its transaction reads from, earlier or later. If `orders` names
-    ///   session or real-time order, the search is instead for a missed predecessor in that order.
-    /// * `Transitive` (causal consistency): those that reach it by wr and session edges, and also by
-    ///   real-time edges if `orders` says so.
+    /// Returns a read that missed a write that it had to see, as a cycle. `visibility` says which
+    /// transactions a read must see. With `Direct`, if `orders` names session or real-time order, the search
+    /// is instead for a missed predecessor in that order. `Transitive` follows wr and session edges, and also
+    /// real-time edges if `orders` says so.
     pub fn find_stale_read(
         &self,
         visibility: Visibility,
@@ -99,7 +94,6 @@ impl DependencyChecker {
         }))
     }
 
-    /// Returns a lost update as a cycle: a transaction overwrote a version newer than the one that it read.
     pub fn find_lost_update(&self, budget: &Budget) -> Result<Option<Cycle>, StopReason> {
         let two_steps = stale_reads::find_lost_update(
             &self.inference.facts,

@@ -16,7 +16,6 @@
 
 use super::graph::{DATA, HUB, INFERRED_WW, PREDICATE, REAL_TIME, RW, SESSION, WR, WW};
 
-/// The pattern of data dependencies in a cycle.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CycleShape {
     /// Write dependencies only: Adya's G0.
@@ -55,13 +54,10 @@ pub type AutomatonState = u8;
 pub const STATE_COUNT: usize = 64;
 /// The two bits that count the anti-dependencies so far, up to 2.
 const ANTI_COUNT: AutomatonState = 3;
-/// The last edge was an anti-dependency.
 const AFTER_ANTI_DEPENDENCY: AutomatonState = 4;
 /// The walk has what the shape needs at least once, such as a wr edge for G1c.
 const HAS_REQUIRED_EDGE: AutomatonState = 8;
-/// The walk has a session or real-time edge.
 const HAS_ORDER_EDGE: AutomatonState = 16;
-/// The last edge was a wr, session or real-time edge.
 const AFTER_READ_OR_ORDER: AutomatonState = 32;
 
 /// The cycles of one anomaly, such as G-single with a real-time edge.
@@ -189,7 +185,7 @@ impl CycleClass {
     }
 }
 
-/// Returns the reachable states of a class's automaton, in a deterministic order.
+/// The states are in a deterministic order.
 pub fn reachable_states(class: CycleClass) -> Vec<AutomatonState> {
     let mut states = vec![class.initial_state()];
     let mut index = 0;

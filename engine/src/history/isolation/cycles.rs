@@ -106,7 +106,6 @@ struct CycleSearch<'a> {
     class: CycleClass,
     /// Per automaton state and node: the epoch of the last BFS that visited it.
     visit_epochs: Vec<Vec<u32>>,
-    /// The number of the running BFS.
     current_epoch: u32,
     /// All entries of the running BFS, also the expanded ones, so that a walk can be traced back.
     queue: Vec<QueueEntry>,
@@ -138,7 +137,6 @@ impl<'a> CycleSearch<'a> {
         }
     }
 
-    /// Returns the shortest cycle through any of the given edges.
     fn find_through_edges(
         &mut self,
         starts: &[(u32, u32)],
@@ -242,7 +240,6 @@ impl<'a> CycleSearch<'a> {
             parent: u32::MAX,
             edge: u32::MAX,
         });
-        // The queue entries at the current depth.
         let mut level = 0..1;
         for depth in 0..max_length {
             // A path through hubs counts as one edge, so a hub is expanded at the depth that reaches it.

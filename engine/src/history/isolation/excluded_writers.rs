@@ -81,7 +81,6 @@ pub fn exclude_impossible_writers(
     Ok(Some((with_candidates(facts, candidates), excluded_writers)))
 }
 
-/// Tests the candidates of one read against one order.
 struct Excluder<'a> {
     order: &'a TransactionOrder<'a>,
     reader: u32,

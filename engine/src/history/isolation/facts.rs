@@ -121,7 +121,6 @@ impl Facts {
         self.reads.chunk_by(|a, b| a.reader == b.reader)
     }
 
-    /// Returns where each transaction's reads are in `reads`.
     pub fn read_offsets(&self) -> RowOffsets {
         RowOffsets::count(self.count, self.reads.iter().map(|read| read.reader))
     }
@@ -197,7 +196,6 @@ impl Facts {
     }
 }
 
-/// A transaction that took effect.
 #[derive(Clone, Copy, Debug)]
 pub struct EffectiveTransaction {
     pub row: u32,

@@ -37,7 +37,6 @@ pub const PREDICATE: u8 = 8;
 pub const SESSION: u8 = 16;
 /// The target was invoked after the source completed.
 pub const REAL_TIME: u8 = 32;
-/// An edge out of a hub.
 pub const HUB: u8 = 64;
 /// A write dependency that was not observed directly, but follows if transactions read only committed data.
 /// So it holds only at read committed and above. For example, an append that nobody read must follow all
@@ -166,7 +165,7 @@ impl DependencyGraph {
         )
     }
 
-    /// Returns the number of nodes, including hubs.
+    /// Includes the hubs.
     pub fn len(&self) -> usize {
         self.offsets.row_count()
     }
@@ -192,7 +191,6 @@ impl DependencyGraph {
         node as usize >= self.transaction_count
     }
 
-    /// Returns whether a node is a session or real-time hub.
     pub fn is_order_hub(&self, node: u32) -> bool {
         node as usize >= self.first_order_hub
     }

@@ -141,7 +141,6 @@ impl Inference {
         }
     }
 
-    /// Adds a ww dependency: `later` installed the next known version after that of `earlier`.
     pub fn add_ww(&mut self, key: u32, earlier: u32, later: u32) {
         if earlier != 0 && earlier != later {
             self.dependencies.push(Dependency { source: earlier, target: later, kind: WW, key });
@@ -158,14 +157,12 @@ impl Inference {
         }
     }
 
-    /// Adds an anti-dependency: `writer` overwrote the version that `reader` read.
     pub fn add_rw(&mut self, key: u32, reader: u32, writer: u32) {
         if reader != writer {
             self.dependencies.push(Dependency { source: reader, target: writer, kind: RW, key });
         }
     }
 
-    /// Sets `predicate_misses`, and turns the rw edges of those reads into predicate anti-dependencies.
     pub fn mark_predicate_reads(&mut self, reads: HashSet<(u32, u32)>) {
         self.predicate_misses = reads;
         let mut dependencies = std::mem::take(&mut self.dependencies);

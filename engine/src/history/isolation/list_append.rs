@@ -25,7 +25,6 @@ use crate::history::reading::{APPEND, NIL, READ};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::{FastMap, FastSet};
 
-/// A read by a committed transaction.
 struct ListRead {
     /// An index into the unaborted transactions.
     reader: u32,
@@ -192,8 +191,7 @@ fn collect_reads(
     }
 }
 
-/// Adds the wr and rw dependencies of one read. Also reports a read of an intermediate version, or of the
-/// reader's own later append.
+/// Also reports a read of an intermediate version, or of the reader's own later append.
 fn add_read_dependencies(
     history: &TransactionHistory,
     read: &ListRead,

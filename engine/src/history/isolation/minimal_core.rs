@@ -88,7 +88,7 @@ fn find_unsatisfiable_reader(
     Ok(None)
 }
 
-/// Returns a copy with only the reads of `readers`, which must be sorted.
+/// `readers` must be sorted.
 fn restrict_reads(facts: &Facts, readers: &[u32]) -> Facts {
     let is_kept = |reader: u32| readers.binary_search(&reader).is_ok();
     let mut restricted = Facts { reads: Vec::new(), ambiguous_reads: Vec::new(), ..facts.clone() };

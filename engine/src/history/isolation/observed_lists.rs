@@ -93,12 +93,10 @@ impl LongestRead {
     }
 }
 
-/// The distinct lists read from all keys.
 pub struct ObservedLists {
     /// Per key.
     pub longest: Vec<LongestRead>,
     distinct_reads: Vec<ListRead>,
-    /// The (key, list) pairs in `distinct_reads`.
     recorded: FastSet<(u32, ListPrefix)>,
     /// For each list that is not a prefix of its key's longest list: the length of their common prefix.
     divergent: FastMap<(u32, ListPrefix), usize>,
@@ -282,9 +280,6 @@ impl ObservedLists {
         }
     }
 
-    /// Orders unobserved appends after all observed versions of their key. The readers of the last observed
-    /// version precede them too.
-    ///
     /// Suppose that T3 read the longest list `[1, 2]`, T2 appended 2, and T4 appended 9. A list only grows,
     /// so 9 comes after 2. That gives T2 -ww-> T4 and T3 -rw-> T4. Several unobserved writers stay unordered
     /// among themselves. A key whose longest list is not agreed in full has no certain last version, and is

@@ -64,7 +64,6 @@ impl<'a> Reachability<'a> {
         let components = Components::find(&view, budget)?;
         let mut start = 0;
         while start < pairs.len() {
-            // The next batch is `pairs[start..end]`, with as many distinct goals as a set can hold.
             let mut goals: Vec<u32> = Vec::new();
             let mut end = start;
             while end < pairs.len() {

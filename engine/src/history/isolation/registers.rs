@@ -85,7 +85,6 @@ pub struct RegisterAnalysis {
     pub unknown_reads: u64,
     /// Whether different transactions wrote equal values to a key.
     pub has_repeated_values: bool,
-    /// The number of external reads by committed transactions.
     pub external_reads: u64,
 }
 
@@ -128,7 +127,6 @@ struct RawAmbiguousRead {
 /// The state of `analyze`. Transactions are identified by their row until `finish` numbers them.
 struct Analyzer<'a> {
     columns: &'a RegisterColumns,
-    /// The code of each key, by key id.
     keys: Vec<i64>,
     /// The key id of each micro-operation.
     key: Vec<u32>,
@@ -345,7 +343,7 @@ impl Analyzer<'_> {
         self.reads.push(RawRead { row, key, writer, micro_op: micro_op as u32 });
     }
 
-    /// Records a read with several possible writers. A repeat is dropped as in `record_read`.
+    /// A repeat is dropped as in `record_read`.
     fn record_ambiguous_read(&mut self, row: u32, micro_op: usize, key: u32, first_write: u32) {
         let is_last =
             |last: &RawAmbiguousRead| self.reads.last().is_none_or(|read| read.micro_op < last.micro_op);

@@ -18,7 +18,6 @@ use super::reachability::{BATCH_WORDS, GoalSet, Reachability};
 use crate::util::budget::{Budget, StopReason};
 use crate::util::hashing::FastMap;
 
-/// The transactions that are visible to a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Visibility {
     /// Those that the reader read from earlier in program order: monotonic atomic view.
@@ -93,7 +92,6 @@ pub fn find_fractured_read(
     budget: &Budget,
 ) -> Result<Option<[CycleStep; 2]>, StopReason> {
     for reads in facts.reads_by_reader() {
-        // The read `source` makes its writer visible.
         for source in reads.iter().filter(|source| source.writer != 0) {
             let writes = &ranks.writes[source.writer as usize];
             budget.tick(1 + reads.len().min(writes.len()) as u64)?;
@@ -103,12 +101,10 @@ pub fn find_fractured_read(
                 let is_later = visibility != Visibility::EarlierReads || read.position > source.position;
                 is_later && read.writer != source.writer && rank > ranks.rank(read.key, read.writer)
             };
-            // Both branches look for a stale read among the keys that the writer wrote. They differ only in
-            // which list the outer loop goes over, the shorter one.
+            // The two branches differ only in which list the outer loop goes over, the shorter one.
             let stale_read = if reads.len() <= writes.len() {
                 reads.iter().find(|read| is_stale(read, ranks.rank(read.key, source.writer)))
             } else {
-                // The reads are in program order, not grouped by key, so scan them for each write.
                 writes.iter().find_map(|&(key, rank)| {
                     reads.iter().filter(|read| read.key == key).find(|read| is_stale(read, rank))
                 })
@@ -122,7 +118,6 @@ pub fn find_fractured_read(
     Ok(None)
 }
 
-/// Finds a read that misses an earlier write of the reader's own session.
 pub fn find_session_stale_read(
     facts: &Facts,
     ranks: &VersionRanks,

@@ -63,9 +63,7 @@ pub enum TimestampAnomalyKind {
     Internal,
     /// Two overlapping transactions write the same key.
     Conflict,
-    /// The timestamps contradict session order.
     Session,
-    /// The timestamps contradict real-time order.
     RealTime,
     CommitBeforeStart,
 }
@@ -97,7 +95,6 @@ pub struct ReplayReport {
     pub unknown_reads: u64,
     /// Committed transactions without timestamps.
     pub unstamped: u64,
-    /// The numbers of transactions that were replayed, and of reads that were checked.
     pub transactions: u64,
     pub reads: u64,
 }
@@ -317,7 +314,6 @@ impl Replay<'_> {
         }
     }
 
-    /// Compares a transaction's reads with the committed state and its own writes.
     fn check_reads(&mut self, row: u32) {
         for micro_op in self.micro_ops(row) {
             let (key, value) = (self.columns.key[micro_op], self.columns.value[micro_op]);
@@ -424,7 +420,6 @@ impl Replay<'_> {
         }
     }
 
-    /// Returns the timestamp at which a transaction reads.
     fn read_timestamp(&self, row: u32) -> i64 {
         if self.mode == Mode::Snapshot {
             self.columns.begin[row as usize]

@@ -138,7 +138,6 @@ pub fn split_by_outcome(columns: TransactionColumns) -> Result<TransactionHistor
     Ok(history)
 }
 
-/// Assigns consecutive ids to codes.
 #[derive(Default)]
 struct DenseIds {
     codes: Vec<i64>,

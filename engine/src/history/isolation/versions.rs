@@ -32,7 +32,6 @@ pub fn infer_dependencies(facts: &Facts, budget: &Budget) -> Result<Inference, S
     for &VersionEdge { key, earlier, later } in &facts.version_order {
         ordered_pairs[key as usize].push((earlier, later));
     }
-    // All (writer, key) pairs, sorted for a binary search.
     let mut writes: Vec<(u32, u32)> = Vec::new();
     for (key, writers) in (0u32..).zip(&facts.writers) {
         writes.extend(writers.iter().map(|&writer| (writer, key)));

@@ -32,7 +32,6 @@ pub struct CheckOptions<'a> {
     pub roles: Vec<Option<Role>>,
     /// The code of every register's initial value.
     pub initial: i64,
-    /// The codes of the values `true` and `false`, by which Boolean results are recognised.
     pub true_code: i64,
     pub false_code: i64,
     /// Whether to find where a violation first shows and minimise its witness, or only report it.
@@ -57,7 +56,6 @@ pub struct HistoryRow {
     pub returned: i64,
 }
 
-/// The operations on one key.
 #[derive(Default)]
 pub struct ObjectHistory {
     pub key: i64,
@@ -136,7 +134,6 @@ fn decode_operation(row: &HistoryRow, options: &CheckOptions) -> Option<Operatio
 }
 
 impl ObjectHistory {
-    /// Returns the number of operations that may have taken effect.
     pub fn len(&self) -> usize {
         self.operations.len()
     }

@@ -15,7 +15,6 @@ use crate::util::hashing::FastMap;
 /// The completion position of a pending operation: after all other events.
 pub const OPEN: u32 = u32::MAX;
 
-/// The kind of an operation, across data types.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
     /// Read, peek or contains.
@@ -31,7 +30,6 @@ pub enum Role {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Response {
-    /// There was no response: the operation may or may not have taken effect.
     Pending,
     /// A completion without a Boolean result.
     Done,
@@ -61,7 +59,6 @@ impl Operation {
         self.response == Response::Pending
     }
 
-    /// Returns whether it is a compare-and-set that found another value than it expected.
     pub fn is_failed_compare(&self) -> bool {
         self.role == Role::CompareAndSet && self.response == Response::False
     }

@@ -44,7 +44,6 @@ pub type Grouping = fn(&[Operation]) -> Vec<u32>;
 
 pub struct Witness {
     pub rule: Rule,
-    /// The rows that the rule refers to.
     pub rows: Vec<u32>,
     /// If `is_minimal`, the rows of a subhistory that is a violation on its own. Otherwise the same as
     /// `rows`.
@@ -208,7 +207,6 @@ fn minimize(
     (minimizer.operations, is_minimal)
 }
 
-/// The smallest violating subhistory found so far.
 struct Minimizer<'a> {
     operations: Vec<Operation>,
     groups: Vec<u32>,

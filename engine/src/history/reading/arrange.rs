@@ -52,7 +52,6 @@ impl Recorder {
         Ok(())
     }
 
-    /// Fails if two whole operations have the same value in the field `index`.
     fn check_indices(&mut self) -> Result<(), ReadError> {
         self.indices.sort_unstable();
         match self.indices.windows(2).find(|two| two[0] == two[1]) {

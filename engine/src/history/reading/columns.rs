@@ -56,7 +56,6 @@ pub struct Columns {
     pub notes: Vec<Note>,
     /// Whether only completions were recorded, so that the real-time order is unknown.
     pub unordered: bool,
-    /// Warnings for the user about how the file was interpreted.
     pub warnings: Vec<String>,
     pub skipped: Skipped,
     pub pool: Pool,
@@ -100,7 +99,6 @@ impl Columns {
     }
 }
 
-/// An event that concerns the system rather than an operation, such as an injected fault.
 pub struct Note {
     pub line: u64,
     /// The event type as written in the file: begin, end, info, ...

@@ -198,7 +198,7 @@ fn qualify(pool: &mut Pool, key: i64, namespace: &str) -> i64 {
     }
 }
 
-/// Pushes the items of a list, set or map onto the stack and returns the index of the first.
+/// Pushes the items onto the stack, and returns the index of the first.
 fn items(text: &mut Text, pool: &mut Pool, depth: u32) -> Result<usize, ReadError> {
     if depth >= MAX_DEPTH {
         return Err(ReadError::at(text.at, format!("values are nested more than {MAX_DEPTH} deep")));

@@ -19,7 +19,7 @@ pub struct ErrorDetails {
     /// The byte offset in the text being parsed, from which the line number is computed.
     pub at: usize,
     pub message: String,
-    /// The suggested fix, or empty if there is none.
+    /// Empty if there is none.
     pub fix: String,
     /// Whether the input ended prematurely, so that parsing may succeed with more input.
     pub is_incomplete: bool,

@@ -10,7 +10,6 @@ use super::pool::{Kind, NIL};
 use super::recorder::{Payload, RawEvent, Recorder};
 use super::vocabulary::{Meaning, Vocabulary};
 
-/// The conventions that differ between formats.
 pub struct FormatOptions {
     /// Whether unknown fields are refused.
     pub strict: bool,

@@ -231,7 +231,6 @@ fn unicode(text: &mut Text) -> Result<char, ReadError> {
     char::from_u32(code).ok_or_else(|| text.error(half()))
 }
 
-/// Parses `u` and the four hexadecimal digits after it.
 fn hex(text: &mut Text) -> Result<u32, ReadError> {
     text.at += 1;
     let mut code = 0;
@@ -428,7 +427,6 @@ fn pairs(text: &mut Text, pool: &mut Pool, depth: u32, begin: usize) -> Result<i
     map(text, pool, base, begin)
 }
 
-/// Parses the string of a `$decimal` or `$ratio`.
 fn parse_exact_number(text: &mut Text, pool: &mut Pool, name: &str) -> Result<i64, ReadError> {
     let begin = text.at;
     let digits = Json::word(text)?.unwrap_or_default();

@@ -69,7 +69,6 @@ pub fn lines(
     Ok(text.at)
 }
 
-/// Returns the event part of a line, if it has one.
 fn extract_event<'a>(line: &'a str, options: &FormatOptions) -> Option<&'a str> {
     let event_text = line
         .split_once(LOGGER)

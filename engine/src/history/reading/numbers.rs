@@ -73,7 +73,6 @@ impl Decimal {
     }
 }
 
-/// Returns whether a literal is negative, and the text after its sign.
 fn sign(text: &str) -> (bool, &str) {
     let rest = text.strip_prefix(['-', '+']).unwrap_or(text);
     (text.starts_with('-'), rest)

@@ -14,9 +14,7 @@
 use super::table::{Table, hash_bytes, hash_codes};
 
 pub const NIL: i64 = i64::MIN;
-/// The first code of a list, set or map.
 pub const COMPOUND_BASE: i64 = 1 << 61;
-/// The first code of an atom.
 pub const ATOM_BASE: i64 = 1 << 62;
 /// Integers of a smaller magnitude are their own codes.
 const SMALL: i64 = 1 << 60;
@@ -47,7 +45,6 @@ pub const INTEGER: u8 = 4;
 pub const DECIMAL: u8 = 5;
 pub const RATIO: u8 = 6;
 
-/// The interned values of one history.
 #[derive(Default)]
 pub struct Pool {
     pub atom_kinds: Vec<u8>,

@@ -27,7 +27,6 @@ use super::text::{Syntax, Text};
 /// In a history of several files, the bits of a line number from this one upward identify the file.
 const FILE_SHIFT: u32 = 40;
 
-/// The layout of operations in a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Layout {
     /// One JSON object per line.
@@ -51,7 +50,6 @@ pub struct StreamReader {
     /// With `truncated`: the error for an incomplete line that was ignored because it seemed to be the last.
     /// It is reported after all if a later chunk has more content.
     truncation_error: Option<ReadError>,
-    /// Buffered input that has not been parsed yet.
     rest: Vec<u8>,
     /// The buffer length at which parsing is retried. Doubling it avoids quadratic reparsing.
     retry_length: usize,
@@ -120,7 +118,6 @@ impl StreamReader {
         self.parse_buffered(false)
     }
 
-    /// Parses the remaining input at the end of the file.
     pub fn end(&mut self) -> Result<(), ReadError> {
         self.parse_buffered(true)?;
         match self.open {
@@ -200,7 +197,6 @@ impl StreamReader {
         }
     }
 
-    /// Parses all lines, each one JSON object, and returns the number of bytes consumed.
     fn json_lines(&mut self, text: &mut Text) -> Result<usize, ReadError> {
         if let Some(truncation_error) = self.truncation_error.take_if(|_| !text.bytes.trim_ascii().is_empty())
         {

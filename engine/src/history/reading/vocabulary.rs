@@ -7,7 +7,6 @@
 
 use super::columns::{FAIL, INFO, OK};
 
-/// The declared meaning of an event type or an error.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Meaning {
     Outcome(u8),

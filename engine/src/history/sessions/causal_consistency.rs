@@ -46,7 +46,6 @@ pub struct BadPattern {
 /// The memory allowed for vector clocks when there is no memory limit.
 const DEFAULT_MAX_CLOCK_BYTES: u64 = 6 << 30;
 
-/// Returns the session-order and reads-from edges.
 pub fn causal_edges(accesses: &Accesses) -> Vec<(u32, u32)> {
     let mut edges = Vec::with_capacity(2 * accesses.len());
     for access in 0..accesses.len() {

@@ -74,7 +74,6 @@ impl ViewOwner {
     }
 }
 
-/// The happens-before relation of one session's view.
 struct SessionView<'a> {
     accesses: &'a Accesses,
     is_causal: bool,
@@ -194,7 +193,6 @@ impl<'a> SessionView<'a> {
         }
     }
 
-    /// Records that an access precedes or equals the read with this index.
     fn lower_first_read(&mut self, node: u32, read_index: u32) {
         if read_index < self.first_read[node as usize] {
             self.first_read[node as usize] = read_index;
@@ -223,7 +221,6 @@ impl<'a> SessionView<'a> {
         Ok(None)
     }
 
-    /// Propagates an access's `first_read` to its direct predecessors.
     fn propagate(&mut self, node: u32, extra: &ExtraPredecessors) {
         let first_read = self.first_read[node as usize];
         let accesses = self.accesses;

@@ -40,7 +40,6 @@ struct OrderSearch<'a> {
     visited: HashSet<Vec<u32>>,
 }
 
-/// A state of the search: the effect of the nodes that have been placed.
 #[derive(Clone)]
 struct PartialSchedule {
     /// Per node: the number of unplaced predecessors, or `NONE` once it is placed.

@@ -32,7 +32,6 @@ pub enum Guarantee {
 /// The first violation of a guarantee in one session.
 pub struct GuaranteeViolation {
     pub session: u32,
-    /// The offending access.
     pub access: u32,
     /// The earlier access of the session that it conflicts with.
     pub prior: u32,

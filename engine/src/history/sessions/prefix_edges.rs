@@ -80,7 +80,6 @@ fn commit_edges(accesses: &Accesses, units: &Units) -> Vec<(u32, u32)> {
     edges
 }
 
-/// Returns, for each key with a total version order, its writes in that order.
 fn sort_versions(accesses: &Accesses, orders: &KnownOrders) -> Vec<Vec<u32>> {
     let is_total = |key: &usize| orders.kinds[*key] == OrderKind::Total;
     let mut versions = vec![Vec::new(); accesses.key_count];

@@ -114,7 +114,6 @@ impl SessionScan<'_> {
         inherited
     }
 
-    /// Checks a read against the newest version that its session has seen.
     fn check_read(&mut self, session: u32, access: u32, state: &mut SessionState) {
         let key = self.accesses.key[access as usize];
         let newest = state.newest[key as usize];
@@ -277,7 +276,6 @@ impl SessionScan<'_> {
         }
     }
 
-    /// Reports a violation that the constraint's two accesses show alone.
     fn report_pair(&mut self, session: u32, constraint: Constraint) {
         self.report(session, constraint, Vec::new(), Vec::new());
     }

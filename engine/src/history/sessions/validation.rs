@@ -30,7 +30,6 @@ pub struct Requirements {
 }
 
 impl Requirements {
-    /// Returns whether staleness is bounded.
     pub fn uses_real_time(&self) -> bool {
         self.max_versions.is_some() || self.max_delay.is_some()
     }

@@ -19,7 +19,6 @@ use crate::util::hashing::FastMap;
 /// The number of contradictory keys for which a cycle is reported.
 const MAX_REPORTED_KEYS: usize = 100;
 
-/// The extent to which a key's version order is known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum OrderKind {
     /// Only each session's own writes are ordered.
@@ -43,7 +42,6 @@ pub struct KnownOrders {
     pub partial_edges: Vec<Vec<(u32, u32)>>,
     /// Per key: whether the known write order contradicts session order, which is then ignored.
     pub contradicts_sessions: Vec<bool>,
-    /// The writes grouped by key; see `key_writes`.
     pub writes: Csr<u32>,
 }
 
@@ -168,13 +166,11 @@ impl KnownOrders {
         }
     }
 
-    /// Returns the pairs of consecutive writes to a key by the same session.
     fn session_edges(&self, accesses: &Accesses, key: usize) -> Vec<(u32, u32)> {
         let pairs = self.key_writes(key).windows(2).map(|pair| (pair[0], pair[1]));
         pairs.filter(|&(a, b)| accesses.session[a as usize] == accesses.session[b as usize]).collect()
     }
 
-    /// Returns a topological order of the key's writes, if there is one.
     fn sort_writes(&self, key: usize, edges: &[(u32, u32)]) -> Option<Vec<u32>> {
         let writes = self.key_writes(key);
         let local_index = |write: u32| writes.binary_search(&write).unwrap_or(0) as u32;

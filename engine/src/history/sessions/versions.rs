@@ -14,7 +14,6 @@
 use super::accesses::{Accesses, INITIAL, NONE};
 use super::version_orders::{KnownOrders, OrderKind};
 
-/// The value installed by one write.
 #[derive(Clone, Copy)]
 pub struct Version {
     /// The write, or INITIAL.
@@ -58,7 +57,6 @@ impl LatestTwo {
 }
 
 impl Version {
-    /// Returns a version before any of its reads is added.
     fn unread(write: u32, start: i64, finish: i64) -> Version {
         Version { write, start, finish, finisher: write, last_read: i64::MIN, reader: NONE }
     }
@@ -139,7 +137,6 @@ fn is_external_read(accesses: &Accesses, access: usize) -> bool {
     !accesses.is_write[access] && (source == INITIAL || accesses.row[source as usize] != accesses.row[access])
 }
 
-/// Marks the writes that another operation read.
 fn find_externally_read(accesses: &Accesses) -> Vec<bool> {
     let mut is_externally_read = vec![false; accesses.len()];
     for access in (0..accesses.len()).filter(|&access| is_external_read(accesses, access)) {
@@ -211,7 +208,6 @@ pub fn build_key_histories(accesses: &Accesses, orders: &KnownOrders, clock: Clo
     histories
 }
 
-/// Adds each external read to its key's history, and updates the bounds of the version that it read.
 fn add_reads(
     histories: &mut [KeyHistory],
     accesses: &Accesses,

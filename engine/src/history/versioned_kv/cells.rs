@@ -15,7 +15,6 @@
 use super::operation::{Comparison, Entry, Field, Key, Lifetime, Origin, Schema, Span};
 use crate::util::hashing::{FastMap, hash};
 
-/// The state of one key or lease.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Cell {
     pub entry: Entry,
@@ -65,7 +64,6 @@ pub fn fingerprint(words: &[i64]) -> u128 {
     (u128::from(high) << 64) | u128::from(low)
 }
 
-/// An entry of the undo log.
 enum Change {
     /// The cell had this content before.
     Cell(Key, Cell),
@@ -73,7 +71,6 @@ enum Change {
     Tag(Key, i64),
 }
 
-/// A state to return to.
 #[derive(Clone, Copy, Default)]
 pub struct Mark {
     /// The length of the undo log.
@@ -81,7 +78,6 @@ pub struct Mark {
     pub fingerprint: u128,
 }
 
-/// All cells, indexed by `Key`.
 pub struct Cells {
     cells: Vec<Cell>,
     /// A bit for each cell that exists or may exist.
@@ -159,7 +155,6 @@ impl Cells {
         None
     }
 
-    /// Returns the value that `add_tag` has paired with a tag, and its writer.
     pub fn tagged_value(&self, key: Key, tag: i64) -> Option<&(i64, Origin)> {
         self.tags.get(&(key, tag))
     }

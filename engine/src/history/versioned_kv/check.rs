@@ -107,7 +107,6 @@ fn join(cycle: &Cycle, components: &mut Vec<Linearization>) -> Vec<usize> {
     group
 }
 
-/// Operations that are searched together.
 struct Component<'a> {
     operations: Vec<&'a Operation>,
     /// The keys and leases whose projection may still show a violation; `None` until they are needed. A
@@ -239,7 +238,6 @@ impl Checker<'_> {
         Ok(None)
     }
 
-    /// Runs one search with the patience of the current round.
     fn search(
         &mut self,
         problem: &Problem,

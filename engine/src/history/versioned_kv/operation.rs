@@ -57,7 +57,6 @@ impl Field {
 pub struct Entry(pub [i64; 5]);
 
 impl Entry {
-    /// Nothing is known.
     pub const ANY: Entry = Entry([UNKNOWN; 5]);
     pub const ABSENT: Entry = Entry::ANY.with(Field::Exists, 0);
     pub const PRESENT: Entry = Entry::ANY.with(Field::Exists, 1);
@@ -229,7 +228,6 @@ impl Step {
     }
 }
 
-/// Visits these steps and all nested ones.
 pub fn visit_steps<'a>(steps: &'a [Step], visit: &mut dyn FnMut(&'a Step)) {
     for step in steps {
         visit(step);
@@ -336,7 +334,6 @@ impl Versions {
     }
 }
 
-/// The cells of a history's store.
 pub struct Schema {
     /// The code of each cell's name: a key or the id of a lease. It is nil for the compacted revision.
     pub names: Vec<i64>,
@@ -354,7 +351,6 @@ pub struct Schema {
 }
 
 impl Schema {
-    /// Returns the cell whose value is the compacted revision.
     pub fn compaction(&self) -> Key {
         self.key_count
     }

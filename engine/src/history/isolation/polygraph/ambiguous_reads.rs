@@ -18,7 +18,6 @@ use super::reachability::Closure;
 use crate::history::isolation::facts::AmbiguousRead;
 use crate::util::budget::{Budget, StopReason};
 
-/// The possible writers of an ambiguous read under the known order.
 pub struct ReadCandidates<'a> {
     /// Per session: the last writer of the key that is visible to the read.
     pub visible_writers: Vec<u32>,

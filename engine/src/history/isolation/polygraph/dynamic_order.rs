@@ -23,7 +23,6 @@ use crate::util::hashing::FastSet;
 /// The label of a fixed edge, which depends on no literal.
 pub const NO_LITERAL: u32 = u32::MAX;
 
-/// The last visit of a node by a search.
 #[derive(Clone, Copy, Default)]
 struct Visit {
     /// The number of that search.
@@ -33,7 +32,6 @@ struct Visit {
     literal: u32,
 }
 
-/// An acyclic graph with a topological order.
 pub struct DynamicOrder {
     fixed_successors: Digraph,
     fixed_predecessors: Digraph,
@@ -211,7 +209,6 @@ impl DynamicOrder {
         nodes
     }
 
-    /// Returns the fixed and the added edges.
     pub fn edges(&self) -> Vec<(u32, u32)> {
         let fixed = (0..self.position.len() as u32)
             .flat_map(|node| self.fixed_successors.successors(node).iter().map(move |&next| (node, next)));

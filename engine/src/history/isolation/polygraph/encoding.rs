@@ -45,7 +45,6 @@ pub struct Link {
 
 pub const NO_DECISION: u32 = u32::MAX;
 
-/// An ordered pair of writers of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct WriteOrder {
     pub key: u32,
@@ -71,7 +70,6 @@ pub enum DecisionReason {
     ReadCycle(u32),
 }
 
-/// A forced write order.
 #[derive(Clone, Copy, Debug)]
 pub struct Decision {
     pub write_order: WriteOrder,
@@ -81,7 +79,6 @@ pub struct Decision {
     pub link_count: u32,
 }
 
-/// The encoding of a history for one level and base order.
 pub struct Polygraph<'a> {
     pub facts: &'a Facts,
     pub level: StrongLevel,
@@ -154,12 +151,10 @@ impl<'a> Polygraph<'a> {
         if matches!(self.level, StrongLevel::Serializable | StrongLevel::ParallelSnapshot) { 1 } else { 2 }
     }
 
-    /// Returns the event at which a transaction reads.
     pub fn start(&self, txn: u32) -> u32 {
         txn * self.events_per_transaction()
     }
 
-    /// Returns the event at which a transaction's writes take effect.
     pub fn commit(&self, txn: u32) -> u32 {
         txn * self.events_per_transaction() + self.events_per_transaction() - 1
     }

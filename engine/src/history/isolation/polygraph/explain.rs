@@ -35,12 +35,18 @@ pub struct Edge {
 pub enum EdgeKind {
     Session,
     RealTime,
-    WriteRead { key: u32 },
-    WriteWrite { key: u32 },
-    ReadWrite { key: u32 },
+    WriteRead {
+        key: u32,
+    },
+    WriteWrite {
+        key: u32,
+    },
+    /// The target overwrote a version that the source read.
+    ReadWrite {
+        key: u32,
+    },
 }
 
-/// An order of two writers, and the cycle that the opposite order would close.
 #[derive(Clone, Debug)]
 pub struct Lemma {
     pub write_order: WriteOrder,

@@ -82,9 +82,7 @@ pub enum PolygraphVerdict {
 
 #[derive(Default, Clone, Copy, Debug)]
 pub struct Statistics {
-    /// The number of write orders decided by pruning.
     pub decisions: usize,
-    /// The number of writer pairs left to the solver.
     pub open_pairs: usize,
 }
 
@@ -146,7 +144,6 @@ pub fn prove(facts: &Facts, level: StrongLevel, base: BaseOrder, core: Vec<u32>,
     proof
 }
 
-/// Builds a proof for a history with ambiguous reads, by case analysis on their writers.
 fn prove_by_writers(facts: &Facts, level: StrongLevel, base: BaseOrder, budget: &Budget) -> Proof {
     // At these levels, a transaction must see its predecessors in the base order.
     let reduced = minimize_core(facts, base, true, budget, |facts| {
@@ -218,7 +215,6 @@ fn solve_and_validate(
             Some(mismatches) if mismatches.is_empty() => PolygraphVerdict::Holds,
             _ => PolygraphVerdict::InternalError,
         },
-        // As after pruning, no smaller core is known with ambiguous reads.
         SolverResult::Violated { .. } if !polygraph.facts.ambiguous_reads.is_empty() => {
             PolygraphVerdict::Violated(all_transactions(polygraph.facts))
         }

@@ -94,7 +94,6 @@ impl LevelQuery<'_> {
         Proof { core, cases, is_minimal, excluded_writers: Vec::new() }
     }
 
-    /// Returns cases that cover all write orders.
     pub fn enumerate_cases(&self, budget: &Budget) -> Result<Vec<ProofCase>, StopReason> {
         let mut cases = Vec::new();
         self.split(&mut Vec::new(), budget, &mut cases)?;

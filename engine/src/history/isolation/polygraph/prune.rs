@@ -38,7 +38,6 @@ pub enum PruneResult {
     Open { pairs: Vec<WriteOrder>, order: Vec<u32>, precedence: Precedence },
 }
 
-/// Reachability over the known edges, with each key's writers grouped into chains.
 pub struct Precedence {
     pub writer_chains: Rc<WriterChains>,
     pub reach: Closure,
@@ -138,7 +137,6 @@ pub fn group_writers(polygraph: &Polygraph, base: BaseOrder) -> WriterChains {
     polygraph.writers.iter().map(group_key_writers).collect()
 }
 
-/// Returns whether the known edges already order a pair in this way.
 fn is_implied(polygraph: &Polygraph, reach: &Closure, pair: WriteOrder) -> bool {
     let (from, to) = polygraph.ww_edge(pair);
     pair.earlier != pair.later && reach.reaches(from, to)

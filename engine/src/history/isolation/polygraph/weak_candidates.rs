@@ -17,7 +17,6 @@ use crate::history::isolation::facts::Facts;
 use crate::history::isolation::weak::{BaseOrder, WeakLevel};
 use crate::util::budget::{Budget, StopReason};
 
-/// Facts in which every ambiguous read with a single possible writer has been resolved.
 pub struct NarrowedFacts {
     pub facts: Facts,
     /// Per ambiguous read: its possible writers, the most likely last.

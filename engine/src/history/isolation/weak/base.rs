@@ -38,7 +38,6 @@ pub fn emit_base_edges(facts: &Facts, base: BaseOrder, sink: &mut impl EdgeSink)
     }
 }
 
-/// Emits the chain of auxiliary nodes, numbered from `facts.count`, and returns the number of all nodes.
 fn emit_real_time_edges(facts: &Facts, sink: &mut impl EdgeSink) -> usize {
     let mut returned: Vec<(i64, u32)> = (1..facts.count as u32)
         .filter(|&txn| facts.returned[txn as usize] != i64::MAX)

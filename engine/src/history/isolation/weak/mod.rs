@@ -56,7 +56,6 @@ pub enum WeakLevel {
 pub enum EdgeReason {
     Session,
     RealTime,
-    /// The target read what the source wrote to the key.
     ReadsFrom {
         key: u32,
     },
@@ -87,8 +86,6 @@ impl<F: FnMut(u32, u32, EdgeReason)> EdgeSink for F {
 /// A cycle, and whether every transaction in it is needed.
 pub type WeakWitness = (Vec<CommitEdge>, bool);
 
-/// Checks a level and returns a witness if it is violated.
-///
 /// If the budget runs out after a cycle is found, the witness is still returned, but may be non-minimal or
 /// lack reasons.
 pub fn check(
@@ -153,7 +150,6 @@ fn minimize_witness(
     Some(steps)
 }
 
-/// Returns the nodes of a cycle in the commit order, if there is one.
 fn find_cycle(
     facts: &Facts,
     level: WeakLevel,

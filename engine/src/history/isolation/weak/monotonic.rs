@@ -91,7 +91,6 @@ impl NextReads {
         }
     }
 
-    /// Calls `emit_for_key` for each key that the writer of `source` wrote, and that is read later.
     fn emit_for_written_keys(
         &self,
         reads: &[Read],

@@ -29,7 +29,6 @@ pub struct CommitEdge {
 }
 
 impl CommitEdge {
-    /// Returns all transactions that the edge and its visibility path mention.
     pub fn transactions(&self) -> Vec<u32> {
         let reader = match self.reason {
             EdgeReason::Overwritten { reader, .. } => reader,
@@ -48,7 +47,6 @@ impl CommitEdge {
     }
 }
 
-/// Converts cycles of nodes into edges with reasons and visibility paths.
 pub fn explain_cycles(
     facts: &Facts,
     level: WeakLevel,
@@ -180,7 +178,6 @@ fn add_visibility_path(
     CommitEdge { visibility_path, ..step }
 }
 
-/// Returns the reason why `from` is directly visible to `to`, if there is one.
 fn direct_reason(facts: &Facts, base: BaseOrder, from: u32, to: u32) -> Option<EdgeReason> {
     let start = facts.reads.partition_point(|read| read.reader < to);
     let reads = facts.reads[start..].iter().take_while(|read| read.reader == to);

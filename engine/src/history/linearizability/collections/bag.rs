@@ -78,7 +78,6 @@ impl Gaps {
         Gaps { next: (0..=count).collect() }
     }
 
-    /// Returns the first free gap at or after `gap`.
     pub fn next_free(&mut self, gap: u32) -> u32 {
         let mut current = gap as usize;
         while self.next[current] as usize != current {
@@ -89,7 +88,6 @@ impl Gaps {
         current as u32
     }
 
-    /// Covers the gaps `from..to`.
     pub fn cover(&mut self, from: u32, to: u32) {
         let mut gap = self.next_free(from);
         while gap < to {

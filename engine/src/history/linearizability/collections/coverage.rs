@@ -118,7 +118,6 @@ impl CoverageTree {
     }
 }
 
-/// Toggles a value id in `segment` and all later segments.
 fn toggle_suffix(tree: &mut [u32], segment: u32, value_id: u32) {
     let mut index = segment as usize + 1;
     while index <= tree.len() {
@@ -127,7 +126,6 @@ fn toggle_suffix(tree: &mut [u32], segment: u32, value_id: u32) {
     }
 }
 
-/// Returns the XOR of the ids of the values that cover a segment.
 fn prefix_xor(tree: &[u32], segment: u32) -> u32 {
     let mut index = segment as usize + 1;
     let mut sum = 0;

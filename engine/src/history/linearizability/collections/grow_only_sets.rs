@@ -35,7 +35,6 @@ use crate::history::reading::{COMPOUND_BASE, NIL};
 /// No operation, or no read.
 const NONE: u32 = u32::MAX;
 
-/// The constraints on when an element was added.
 #[derive(Clone, Copy)]
 struct Element {
     /// The first invocation of an add that can have inserted it. It is absent before that.
@@ -172,7 +171,6 @@ impl<'a> GrowOnlySetChecker<'a> {
         Ok(elements)
     }
 
-    /// Places the reads and the adds, each as early as possible. Fails at the first that has no place.
     fn linearize(&mut self) -> Result<(), Verdict> {
         let reads = std::mem::take(&mut self.reads);
         let mut previous: Option<&SetRead> = None;

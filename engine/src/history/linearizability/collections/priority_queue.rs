@@ -64,6 +64,6 @@ pub fn check(values: &Values, least_first: bool) -> Verdict {
             gaps.cover(value.put_window.to, value.take_window.from);
         }
     }
-    // What remains are the operations that found the queue empty. Their rule is the same as for a bag.
+    // Empty results have the same rule as for a bag.
     super::bag::check(values)
 }

@@ -70,7 +70,6 @@ fn find_fifo_violation(values: &Values) -> Option<Verdict> {
     None
 }
 
-/// An interval throughout which one value must be at the head of the queue.
 #[derive(Clone, Copy)]
 struct HeadPeriod {
     value_id: u32,

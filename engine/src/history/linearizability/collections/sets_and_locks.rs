@@ -35,7 +35,6 @@ enum Requirement {
     Flip(bool),
     /// Changes the state to this value, unless it already has it, as an add without a result does.
     Ensure(bool),
-    /// Observes this value.
     Observe(bool),
     /// Like `Ensure`, but may never happen: a pending put or take.
     MaybeEnsure(bool),
@@ -214,7 +213,6 @@ impl<'a> BooleanSweep<'a> {
         false
     }
 
-    /// Sets the state, which satisfies the operations that wait for it.
     fn set_state(&mut self, state: bool) {
         self.state = state;
         for op_index in self.waiting[usize::from(state)].drain(..) {

@@ -104,7 +104,6 @@ impl<'a> StackChecker<'a> {
             windows.push(segments.window_range(value(value_id).put_window));
             windows.push(segments.window_range(value(value_id).take_window));
         }
-        // Each value has a put and a take, and its reads are added below.
         let mut unplaced_counts = vec![2; present.len()];
         let offsets = values.read_offsets();
         let mut read_values = Vec::new();
@@ -203,12 +202,10 @@ impl<'a> StackChecker<'a> {
     }
 }
 
-/// A partition of the gaps into segments, split at the ends of presence intervals.
 struct Segments {
     /// The segment of each gap, including the gap after `end`.
     gap_segments: Vec<u32>,
     count: u32,
-    /// A position after all events.
     end: u32,
 }
 

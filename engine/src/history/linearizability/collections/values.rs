@@ -35,7 +35,6 @@ pub enum PendingTakes {
     NewestValues,
 }
 
-/// Bounds on an operation's linearization point.
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
     pub from: u32,
@@ -54,7 +53,6 @@ impl Window {
 #[derive(Clone, Debug)]
 pub struct Value {
     pub code: i64,
-    /// The operation that inserted it.
     pub put: u32,
     /// The operation that removed it, or `NONE` if there is no known one.
     pub take: u32,
@@ -79,7 +77,6 @@ impl Value {
     }
 }
 
-/// An operation that returned a value without removing it.
 #[derive(Clone, Copy)]
 pub struct Read {
     /// The index into `Values::values`.
@@ -129,7 +126,6 @@ impl<'a> Values<'a> {
         self.values.iter().filter(|value| value.take == NONE).count()
     }
 
-    /// Returns where each value's reads are in `reads`.
     pub fn read_offsets(&self) -> RowOffsets {
         RowOffsets::count(self.values.len(), self.reads.iter().map(|read| read.value_id))
     }
@@ -298,7 +294,6 @@ impl<'a> Values<'a> {
     }
 }
 
-/// The operations that mention one value code.
 struct CodeOperations {
     /// A put, a completed one if there is any.
     put: u32,

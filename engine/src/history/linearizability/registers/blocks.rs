@@ -85,7 +85,6 @@ pub fn compute_zones(operations: &[Operation], initial: i64) -> Result<Vec<Zone>
 
 struct RegisterHistory<'a> {
     operations: &'a [Operation],
-    /// Maps the code of a value to its index in `values`.
     code_ids: CodeIds,
     values: Vec<RegisterValue>,
     /// A value that two compare-and-sets replaced, and the second of them.

@@ -55,7 +55,6 @@ pub struct Operations {
     returned: Vec<i64>,
 }
 
-/// Selects and relabels the operations for one search.
 pub struct Projection<'a> {
     /// Per class of this history: its id in the `SpecStepCache`, which has its own numbers.
     pub classes: &'a [u32],
@@ -112,7 +111,6 @@ impl Operations {
         operations
     }
 
-    /// Returns the number of objects.
     pub fn len(&self) -> usize {
         self.rows.len()
     }

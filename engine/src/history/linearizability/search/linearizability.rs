@@ -43,10 +43,8 @@ pub struct Trail {
     current_event: u32,
 }
 
-/// The linearization of one operation.
 #[derive(Clone, Copy)]
 pub struct TrailEntry {
-    /// The number of the entry before it.
     pub parent: u32,
     /// An index into the timeline's operations, possibly with the flag `UNOBSERVED`.
     pub operation: u32,
@@ -93,7 +91,6 @@ pub struct Sweep<'t, const W: usize> {
 }
 
 impl<'t, const W: usize> Sweep<'t, W> {
-    /// Starts before the first event, in any of the `initial` states.
     pub fn new(timeline: &'t Timeline, initial: &[u32]) -> Self {
         let open_slots = OpenSlots {
             required: FixedBitSet::EMPTY,

@@ -28,7 +28,6 @@ pub enum SearchStop {
     Failed(Box<dyn Error + Send + Sync>),
 }
 
-/// Callbacks into the code that runs the specification and handles signals.
 pub trait SpecCallback {
     /// Returns the successor states of each (state, class). There are none if the class's result is
     /// impossible in that state, and there may be several if the specification is nondeterministic.
@@ -56,7 +55,6 @@ pub struct StepOracle<'a> {
     pub step_limit: u64,
     /// Checks `limits`, and returns true once per `POLL_INTERVAL`, when the callback is to be polled.
     poller: Poller,
-    /// The (state, class) pairs that were requested but are not cached yet.
     missing: Vec<(u32, u32)>,
     /// The number of transitions to query per callback.
     batch_size: usize,

@@ -37,7 +37,6 @@ pub struct SequentialResult {
     pub states: Vec<(u32, u32)>,
 }
 
-/// Where an operation is in the `ProgramOrders`.
 #[derive(Clone, Copy)]
 enum Place {
     Chain { process: u32, index: u32 },
@@ -144,7 +143,6 @@ impl<'a> SequentialSearch<'a> {
         key.into()
     }
 
-    /// Returns whether only optional operations are left.
     fn is_complete(&self) -> bool {
         let is_finished = |(chain, &position): (&Vec<ObjectOperation>, &u32)| {
             chain[position as usize..].iter().all(|item| item.operation.is_optional)
@@ -152,7 +150,6 @@ impl<'a> SequentialSearch<'a> {
         self.processes.chains.iter().zip(&self.positions).all(is_finished)
     }
 
-    /// Keeps the current order in `best` if it is complete, or the longest so far.
     fn update_best(&mut self, is_consistent: bool) {
         // An incomplete order always has a stuck row. So if `best` has none, nothing is stored in it yet.
         let is_longer = self.order.len() > self.best.order.len() || self.best.stuck_rows.is_empty();
@@ -332,7 +329,6 @@ pub struct PendingOperation {
     pub is_deferrable: bool,
 }
 
-/// The input of the search: the operations of each process.
 #[derive(Default)]
 pub struct ProgramOrders {
     /// Per process: its completed operations in program order.

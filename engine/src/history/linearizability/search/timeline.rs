@@ -69,7 +69,6 @@ impl SearchOperation {
     }
 }
 
-/// An invocation or a completion.
 #[derive(Clone, Copy, Debug)]
 pub struct Event {
     pub position: i64,
@@ -78,7 +77,6 @@ pub struct Event {
     pub is_completion: bool,
 }
 
-/// The operations of one object, and their events in time order.
 #[derive(Default)]
 pub struct Timeline {
     pub operations: Vec<SearchOperation>,

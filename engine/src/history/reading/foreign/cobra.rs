@@ -38,14 +38,12 @@ struct UnresolvedRead {
 #[derive(Default)]
 struct Log {
     history: History,
-    /// The IDs of all transactions.
     known: FastSet<i64>,
     unresolved: Vec<UnresolvedRead>,
     /// The number of reads of fences, which are skipped.
     fences: u64,
 }
 
-/// Parses the logs of all sessions.
 pub fn read(files: &[&[u8]], poller: &InterruptPoller) -> Result<History, FormatError> {
     let mut log = Log::default();
     log.history.offsets.push(0);

@@ -83,7 +83,6 @@ pub struct History {
 }
 
 impl History {
-    /// Returns the index of a function name, adding the name if it is new.
     pub fn intern_function(&mut self, name: &'static str) -> u16 {
         let at = self.names.iter().position(|known| *known == name);
         at.unwrap_or_else(|| {

@@ -54,7 +54,6 @@ const STACK_CALLS: [(&str, &str, bool); 2] = [("add", "push", true), ("remove", 
 const SET_CALLS: [(&str, &str, bool); 3] =
     [("add", "add", true), ("insert", "add", true), ("remove", "remove", true)];
 
-/// A call that has not returned yet.
 struct Pending {
     row: usize,
     takes_argument: bool,

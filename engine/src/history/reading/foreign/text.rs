@@ -24,7 +24,6 @@ impl<'a> Lines<'a> {
         Lines { rest, number: 0, byte: 0, next }
     }
 
-    /// Creates an error at the line most recently returned.
     pub fn error_here(&self, message: impl Into<String>) -> FormatError {
         FormatError { message: message.into(), line: self.number, byte: self.byte, file: 0 }
     }

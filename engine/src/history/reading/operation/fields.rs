@@ -53,7 +53,6 @@ pub struct Fields<'a> {
     pub detail: FieldValue,
     /// The source text of the field `error`.
     pub error: &'a str,
-    /// Whether the map is the header.
     pub header: bool,
     /// The name of a field that is only allowed in the header.
     pub header_field: Option<&'static str>,
@@ -66,7 +65,6 @@ pub struct Fields<'a> {
 }
 
 impl Fields<'_> {
-    /// Whether the map is a whole operation with times, rather than an event.
     pub fn is_whole(&self) -> bool {
         self.call.is_some() || self.end.is_some()
     }
@@ -217,7 +215,6 @@ fn skip<S: Syntax>(text: &mut Text, pool: &mut Pool) -> Result<bool, ReadError> 
     S::skip(text, pool).map(|()| false)
 }
 
-/// Skips a value and returns its source text.
 pub fn source_text<'a, S: Syntax>(text: &mut Text<'a>, pool: &mut Pool) -> Result<&'a str, ReadError> {
     let begin = text.at;
     S::skip(text, pool)?;

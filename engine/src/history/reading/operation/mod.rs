@@ -40,7 +40,6 @@ pub fn operation<S: Syntax>(
     Ok(true)
 }
 
-/// Interprets the fields as a header, a note, an event or a whole operation, and records that.
 fn record_fields<S: Syntax>(
     text: &mut Text,
     recorder: &mut Recorder,

@@ -15,7 +15,6 @@ use std::path::PathBuf;
 /// The number of bytes buffered per bucket before they are written.
 const BUFFER_BYTES: usize = 1 << 15;
 
-/// The attribute that selects a record's bucket.
 #[derive(Clone, Copy)]
 pub enum PartitionKey {
     Key,
@@ -68,7 +67,6 @@ impl Bucket {
     }
 }
 
-/// Distributes records over buckets that divide a range evenly.
 pub struct Partitioner {
     buckets: Vec<Bucket>,
     by: PartitionKey,
@@ -113,7 +111,6 @@ impl Partitioner {
         Ok(())
     }
 
-    /// Flushes the non-empty buckets and returns them in order.
     pub fn close(&mut self) -> io::Result<Vec<Bucket>> {
         let filled = self.buckets.drain(..).filter(|bucket| bucket.weight > 0);
         filled.map(|mut bucket| bucket.flush().map(|()| bucket)).collect()

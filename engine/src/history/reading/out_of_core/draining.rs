@@ -23,11 +23,9 @@ use crate::util::varint::write_varint;
 
 const IN_MEMORY_FIX: &str = "leave out {disk=}";
 
-/// Drains a recorder and keeps a summary of the drained operations.
 #[derive(Default)]
 pub struct Drain {
     pub sample: Sample,
-    /// The number of drained operations.
     pub operations: u64,
     /// Whether a process invoked an operation on a different key at the instant its previous operation
     /// returned.

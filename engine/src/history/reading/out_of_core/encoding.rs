@@ -25,7 +25,6 @@ const ATOM: u64 = 2;
 const COMPOUND: u64 = 3;
 /// The first varint of a two-element list.
 pub const PAIR: u64 = 2 << 5 | COMPOUND;
-/// The kinds of compounds, by their number.
 const KINDS: [Kind; 3] = [Kind::List, Kind::Set, Kind::Map];
 
 /// Writes a length-prefixed byte string.
@@ -75,14 +74,12 @@ fn write_compound(into: &mut Vec<u8>, pool: &Pool, code: i64) {
     into.extend(entries.concat());
 }
 
-/// Returns the concatenated encodings of the values.
 pub fn encoded(pool: &Pool, codes: &[i64]) -> Vec<u8> {
     let mut bytes = Vec::new();
     codes.iter().for_each(|&code| write_value(&mut bytes, pool, code));
     bytes
 }
 
-/// A decoder over the unread part of an encoded buffer.
 #[derive(Clone, Copy)]
 pub struct Cursor<'a> {
     pub unread: &'a [u8],

@@ -6,7 +6,6 @@ use crate::history::reading::error::{ReadError, show};
 use crate::history::reading::pool::NIL;
 
 impl Recorder {
-    /// Rejects a file that mixes events with whole operations.
     pub(super) fn check_line_style(&mut self, whole: bool, line: u64) -> Result<(), ReadError> {
         if *self.has_whole_operations.get_or_insert(whole) != whole {
             let message = "events (invoke, ok, ...) and whole operations (call, return) in one history";

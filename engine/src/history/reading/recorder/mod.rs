@@ -28,14 +28,12 @@ use super::micro_operations::{READ, SCAN};
 use super::pool::NIL;
 use super::processes::{Indices, NONE, Processes};
 
-/// The type of an event: an invocation, or a completion with its outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Phase {
     Invoke,
     Return(u8),
 }
 
-/// The argument or result carried by an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Payload {
     Nothing,
@@ -44,7 +42,6 @@ pub enum Payload {
     Micros,
 }
 
-/// A parsed event, or a whole operation.
 pub struct RawEvent {
     pub line: u64,
     /// `None` if the event has no process field.
@@ -86,7 +83,6 @@ pub struct Recorder {
     pub(super) has_whole_operations: Option<bool>,
     /// The field `index` of each whole operation that has one. `finish` checks that they are distinct.
     pub(super) indices: Vec<i64>,
-    /// The index of each name in `columns.functions`.
     names: HashMap<Box<[u8]>, u16>,
     pub(super) processes: Processes,
     /// For each function, the pending rows whose invocation named no process.
@@ -169,7 +165,6 @@ impl Recorder {
         Ok(())
     }
 
-    /// Returns the index of a function name, adding the name if it is new.
     pub fn function(&mut self, name: &str) -> Result<u16, ReadError> {
         // Most histories have few functions, so a linear search is faster than hashing.
         let mut first = self.columns.functions.iter().take(8);
@@ -186,7 +181,6 @@ impl Recorder {
         Ok(number)
     }
 
-    /// Records a header, which must come first in the file.
     pub fn header(&mut self, line: u64) -> Result<(), ReadError> {
         let is_first = self.columns.process.is_empty() && self.columns.notes.is_empty();
         if !is_first || std::mem::replace(&mut self.has_header, true) {
@@ -287,7 +281,6 @@ impl Recorder {
         Ok(())
     }
 
-    /// Completes the pending row of a process.
     fn respond(&mut self, process: i64, outcome: u8, event: &RawEvent) -> Result<(), ReadError> {
         let state = self.processes.state_mut(process);
         if state.pending == NONE {

@@ -72,12 +72,10 @@ impl Cells {
     }
 }
 
-/// Builds a column: the code of each row, and the distinct cells in the order of their first occurrence.
 #[derive(Default)]
 pub struct ColumnBuilder {
     codes: Vec<i32>,
     distinct: Cells,
-    /// Finds the code of a cell by its hash.
     index: Table,
     /// The codes of cells of at most seven bytes, by their `pack`. It is faster than `index`, and is used
     /// only while there are at most `CACHED_CELLS` distinct cells.

@@ -34,7 +34,6 @@ pub struct DelimitedSplitter {
     line: i64,
 }
 
-/// The reasons why a row cannot be split.
 enum Stop {
     /// The chunk ends inside the row.
     Incomplete,

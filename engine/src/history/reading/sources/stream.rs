@@ -5,7 +5,6 @@
 
 use super::ColumnBuilder;
 
-/// The columns of a table.
 #[derive(Default)]
 pub struct Split {
     /// The name of each column, if the file is JSON. For CSV, Python knows the header.
@@ -43,7 +42,6 @@ impl Stream {
         self.table.columns.len() * self.table.lines.len() * size_of::<i32>()
     }
 
-    /// Returns `None` if the splitter gives up.
     pub fn feed(&mut self, chunk: &[u8]) -> Option<()> {
         self.buffer.extend_from_slice(chunk);
         if self.buffer.len() < self.retry_length {
@@ -64,11 +62,9 @@ impl Stream {
         (self.table.lines.len() < i32::MAX as usize / 2).then_some(())
     }
 
-    /// Returns `None` if the splitter gives up.
     pub fn finish(mut self) -> Option<Split> {
         let text = std::str::from_utf8(&self.buffer).ok()?;
         let used = self.splitter.consume(text, true, &mut self.table)?;
-        // A column that the last rows lack gets missing cells for them.
         self.table.columns.iter_mut().for_each(|column| column.pad(self.table.lines.len()));
         (used == text.len()).then_some(self.table)
     }

@@ -25,7 +25,6 @@ use crate::history::versioned_kv::operation::{
 };
 use crate::util::hashing::{FastMap, FastSet};
 
-/// A call that set the lifetime of a key or a lease.
 pub struct Timer {
     row: u32,
     process: i64,

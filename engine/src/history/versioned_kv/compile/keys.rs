@@ -19,7 +19,6 @@ pub struct Keys<'a> {
     values: &'a Values<'a>,
     /// Each key with its code, in the order of their numbers.
     pub sorted: Vec<(Scalar, i64)>,
-    /// The number of each code.
     numbers: FastMap<i64, Key>,
 }
 

@@ -62,7 +62,6 @@ impl Row<'_> {
     }
 }
 
-/// The user's options for the data type.
 pub struct Options {
     /// `None` to guess it from the history.
     pub versions: Option<Versions>,
@@ -76,7 +75,6 @@ pub struct Options {
     pub late: i64,
 }
 
-/// A history that is ready for the search, with some facts for the report.
 pub struct Compiled {
     pub schema: Schema,
     pub versions: Versions,
@@ -195,7 +193,6 @@ impl Call<'_> {
         }
     }
 
-    /// Fails if a field or the key was not used.
     fn finish(&self) -> Parsed<()> {
         self.argument.finish()?;
         self.result.finish()?;
@@ -203,7 +200,6 @@ impl Call<'_> {
     }
 }
 
-/// What has been compiled so far. Its methods for each function are in the other modules of this folder.
 struct Compiler<'a> {
     values: &'a Values<'a>,
     options: &'a Options,
@@ -288,7 +284,6 @@ impl<'a> Compiler<'a> {
         Ok(())
     }
 
-    /// Starts to compile a call, or a part of a transaction.
     fn begin(
         &self,
         row: &'a Row<'a>,

@@ -19,7 +19,6 @@ use crate::util::hashing::FastSet;
 /// A tag with fewer letters and digits than this, such as `W/"v3"`, may be a counter.
 const MIN_OPAQUE_TAG_LENGTH: usize = 8;
 
-/// What the calls so far mention.
 #[derive(Default)]
 pub struct Survey {
     /// The codes of all keys, also of those inside arguments and results.
@@ -68,7 +67,6 @@ impl Survey {
         }
     }
 
-    /// Adds a list of maps or keys.
     fn add_list(&mut self, values: &Values, code: i64) {
         for &item in values.items(code, Kind::List).unwrap_or_default() {
             if values.items(item, Kind::Map).is_some() {

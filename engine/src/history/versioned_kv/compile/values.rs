@@ -47,7 +47,6 @@ pub enum Scalar {
     Other,
 }
 
-/// The table of a history's values.
 pub struct Values<'a> {
     /// The list, set or map number i has the `Kind` `kinds[i]`, and `items[offsets[i]..offsets[i + 1]]` are
     /// the codes of its items. In a map, names and values alternate.
@@ -153,7 +152,6 @@ impl<'a> Fields<'a> {
         self.nullable(name).filter(|&code| code != NIL)
     }
 
-    /// Takes an integer that is not negative.
     pub fn natural(&mut self, name: &str) -> Parsed<Option<i64>> {
         match self.take(name) {
             Some(code) if matches!(self.values.scalar(code), Scalar::Text(_)) => {

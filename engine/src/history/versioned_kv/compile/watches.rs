@@ -31,7 +31,6 @@ pub struct Stream {
 }
 
 impl Compiler<'_> {
-    /// Compiles one response.
     pub(super) fn watch(&mut self, call: &mut Call) -> Parsed<()> {
         self.require_revisions("a watch")?;
         let keys = self.take_keys(call)?;

@@ -71,7 +71,6 @@ impl<'a> Observations<'a> {
         Ok(observations)
     }
 
-    /// Returns the reads of these revisions.
     pub fn past_reads(&self, revisions: Range<i64>) -> &[(i64, Origin, &'a [Step])] {
         let find = |revision| self.past_reads.partition_point(|&(at, ..)| at < revision);
         if revisions.is_empty() { &[] } else { &self.past_reads[find(revisions.start)..find(revisions.end)] }

@@ -106,7 +106,6 @@ impl Search<'_> {
         }
     }
 
-    /// Keeps the focus of a dead end, so that it still guides the search after backtracking.
     pub(super) fn record_dead_end(&mut self, focus: Option<Vec<Span>>) {
         add_spans(&mut self.dead_end_cells, &focus.unwrap_or_default());
         self.dead_end_cells.truncate(MAX_DEAD_END_CELLS);
@@ -134,7 +133,6 @@ impl Search<'_> {
         is_touched
     }
 
-    /// Returns the cells that an operation may use.
     pub(super) fn list_spans(&self, index: usize) -> Vec<Span> {
         let mut spans = Vec::new();
         self.operation(index).visit_keys(&mut |span| {

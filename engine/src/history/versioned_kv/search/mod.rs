@@ -114,7 +114,6 @@ struct Frame {
     choices: Choices,
 }
 
-/// The state of one search: the order so far, and the store after it.
 struct Search<'a> {
     problem: &'a Problem<'a>,
     strategy: Strategy,
@@ -305,7 +304,6 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Appends an operation that the store has just run to the order.
     fn push(&mut self, index: usize, before: Mark, position: Option<usize>) {
         let choices = take(&mut self.store.choices);
         self.order.push(Frame { operation: index, before, used_before: self.used, position, choices });

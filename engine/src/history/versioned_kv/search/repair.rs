@@ -80,7 +80,6 @@ impl Search<'_> {
         Ok(true)
     }
 
-    /// Linearizes the first possible candidate, and returns whether there is one.
     fn try_each(&mut self, candidates: &[usize]) -> SearchResult<bool> {
         for &index in candidates {
             if self.try_operation(index, 0)? {

@@ -47,11 +47,9 @@ pub struct Problem<'a> {
     pub observations: Observations<'a>,
 }
 
-/// A state to return to.
 #[derive(Clone, Copy)]
 pub struct Mark(cells::Mark, Clock);
 
-/// The store's state, with what the running operation has done so far.
 pub struct Store<'a> {
     problem: &'a Problem<'a>,
     cells: &'a mut Cells,
@@ -132,7 +130,6 @@ impl<'a> Store<'a> {
         self.problem.operations[self.running]
     }
 
-    /// Returns a conflict of the running operation.
     fn conflict(&self, kind: Kind) -> Conflict {
         Conflict::new(kind, self.operation().origin)
     }
@@ -296,7 +293,6 @@ impl<'a> Store<'a> {
         if value == UNKNOWN { self.match_tag(key) } else { Ok(()) }
     }
 
-    /// Deletes a key or a lease whose time is up.
     fn expire(&mut self, key: Key) -> Outcome {
         if self.cells.get(key).entry[Field::Exists] == UNKNOWN {
             // The cell stays unknown, which already allows it to be absent. But with revisions, the expiry of

@@ -23,7 +23,6 @@ use crate::history::versioned_kv::conflict::{Conflict, Kind};
 use crate::history::versioned_kv::observations::Revision;
 use crate::history::versioned_kv::operation::{Event, Origin, Versions, WatchResponse, contains};
 
-/// The store's current revision.
 #[derive(Clone, Copy)]
 pub struct Clock {
     pub revision: i64,
@@ -42,7 +41,6 @@ impl<'a> Store<'a> {
         self.clock.revision
     }
 
-    /// Resets the store to its initial state, at this revision.
     pub fn start(&mut self, revision: i64) -> Outcome {
         // The default mark is the point before the first change.
         self.cells.undo(cells::Mark::default());

@@ -21,7 +21,6 @@ use crate::util::digraph::Digraph;
 /// New clauses; empty if the order is valid.
 type LazyClauses = Vec<Vec<u32>>;
 
-/// A candidate writer of an ambiguous read, and the variable that selects it.
 #[derive(Clone, Copy)]
 pub struct SourceVariable {
     writer: u32,

@@ -32,19 +32,11 @@ use crate::util::hashing::FastMap;
 
 pub enum SolverResult {
     /// Satisfiable, with a topological order of the events.
-    Holds {
-        order: Vec<u32>,
-    },
+    Holds { order: Vec<u32> },
     /// Unsatisfiable. The pairs and fixed edges form an unsatisfiable core.
-    Violated {
-        pairs: Vec<WriteOrder>,
-        fixed_edges: Vec<(u32, u32)>,
-    },
-    Stopped {
-        stop: StopReason,
-        conflicts: u64,
-        open_pairs: usize,
-    },
+    Violated { pairs: Vec<WriteOrder>, fixed_edges: Vec<(u32, u32)> },
+    /// The budget ran out.
+    Stopped { stop: StopReason, conflicts: u64, open_pairs: usize },
 }
 
 /// The meaning of a solver variable.
@@ -58,7 +50,6 @@ enum Variable {
     Source { read: u32, writer: u32 },
 }
 
-/// A SAT solver, and the graph that its current assignment implies.
 struct PolygraphSolver<'a, 'b> {
     polygraph: &'a Polygraph<'b>,
     base: BaseOrder,
@@ -79,7 +70,7 @@ struct PolygraphSolver<'a, 'b> {
     conflicts: u64,
 }
 
-/// Decides the pairs that pruning left open. `order` is a topological order of the known edges.
+/// `order` is a topological order of the known edges.
 pub fn solve(
     polygraph: &Polygraph,
     base: BaseOrder,
@@ -194,7 +185,6 @@ impl PolygraphSolver<'_, '_> {
         literal_of(variable, is_true)
     }
 
-    /// Removes the edges of literals that are no longer on the trail.
     fn undo_edges(&mut self) {
         let stable_length = self.sat.take_stable_trail_length();
         if self.applied_count > stable_length {
@@ -255,7 +245,6 @@ impl PolygraphSolver<'_, '_> {
     }
 }
 
-/// Returns the clause that at least one of the literals is false.
 fn blocking_clause(mut literals: Vec<u32>) -> Vec<u32> {
     literals.iter_mut().for_each(|literal| *literal ^= 1);
     literals.sort_unstable();
