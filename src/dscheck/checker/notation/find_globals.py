@@ -10,12 +10,12 @@ import gc
 import sys
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from functools import cache, lru_cache
 from itertools import chain
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
+from dscheck.checker.notation.closures import list_captured
 from dscheck.checker.notation.code_names import (
     find_setup_methods,
     may_catch_rejection,
@@ -67,7 +67,7 @@ class NamedObjects:
             for name in sorted(used_names(function.__code__)):
                 if isinstance(cls := function.__globals__.get(name), type):
                     self._add_code(cls)
-            for cls in _read_closure(function).values():
+            for cls in list_captured(function).values():
                 if isinstance(cls, type):
                     self._add_code(cls)
         self._walk()
@@ -112,7 +112,7 @@ class NamedObjects:
                 self._add(Binding(f"{cls.__name__}.{name}", name, vars(cls), cls))
 
     def _visit_function(self, function: FunctionType) -> None:
-        closure, code = _read_closure(function), function.__code__
+        closure, code = list_captured(function), function.__code__
         if not self._is_users(function.__globals__.get("__name__")):
             for value in closure.values():  # a library's decorator keeps the user's function there
                 if type(value) is FunctionType:
@@ -156,7 +156,7 @@ class NamedObjects:
         todo, seen = deque([start]), {id(start)}
         while todo and len(seen) < _MAX_OBJECTS:
             if type(value := todo.popleft()) is FunctionType:
-                parts = list(_read_closure(value).values())
+                parts = list(list_captured(value).values())
                 if self._is_users(value.__globals__.get("__name__")):
                     self._note_container_uses(value)
                     parts += map(value.__globals__.get, used_names(value.__code__))
@@ -178,7 +178,7 @@ class NamedObjects:
         """Return whether a function may call code that accepts only built-in containers."""
         named = [
             *map(function.__globals__.get, used_names(function.__code__)),
-            *_read_closure(function).values(),
+            *list_captured(function).values(),
         ]
         modules = (
             value.__name__ if type(value) is ModuleType else value.__module__ or ""
@@ -199,11 +199,3 @@ find_named_objects: Callable[[type], NamedObjects] = lru_cache(maxsize=16)(Named
 
 def _is_built_in(cls: type) -> bool:
     return cls.__module__ == "builtins" or cls.__module__.startswith("dscheck.checker.")
-
-
-def _read_closure(function: FunctionType) -> dict[str, Any]:
-    values = {}
-    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-        with suppress(ValueError):  # not bound
-            values[name] = cell.cell_contents
-    return values

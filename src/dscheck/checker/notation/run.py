@@ -18,15 +18,14 @@ import re
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from dscheck._engine import InvalidValue, Packed, freeze
-from dscheck.checker.notation.codec import Proxy, pack, unpack
+from dscheck._engine import Packed
+from dscheck.checker.notation.codec import Proxy, copy_value, pack
 from dscheck.checker.notation.held_objects import Bindings, Target
 from dscheck.checker.notation.introspection import Ranked
 from dscheck.checker.notation.key_order import current_variation
@@ -272,8 +271,7 @@ class Run(ABC):
     def snapshot(self, option: Any) -> Any:
         """Return a chosen option as it is now, for traces. The method may go on to change it."""
         if type(option) not in SCALARS and self.bindings.has_containers:
-            with suppress(InvalidValue):
-                return unpack(freeze(option))
+            return copy_value(option)
         return option
 
     def find_key_orders(self, holder: Place | Collection | type) -> KeyOrders | None:
